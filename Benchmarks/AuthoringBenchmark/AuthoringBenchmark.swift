@@ -109,7 +109,7 @@ import Glibc
         send(["jsonrpc": "2.0", "id": 1, "method": "initialize", "params": ["capabilities": [:]]])
         let item: JSON = ["uri": .string(uri), "version": 0, "text": .string(String(decoding: bytes, as: UTF8.self))]
         send(["jsonrpc": "2.0", "method": "textDocument/didOpen", "params": ["textDocument": item]])
-        _ = server.tellDiagnostics()
+        _ = server.publishDiagnostics()
         let lines = bytes.split(separator: 10, omittingEmptySubsequences: false).count
         return (0..<rounds).map { round in
             let place: JSON = ["line": .int(Int64(lines * (round % 7 + 1) / 9)), "character": 0]
@@ -123,7 +123,7 @@ import Glibc
             ]
             return self.milliseconds {
                 send(message)
-                precondition(server.tellDiagnostics().count == 1)
+                precondition(server.publishDiagnostics().count == 1)
             }
         }
     }

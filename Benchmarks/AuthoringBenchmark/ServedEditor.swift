@@ -61,9 +61,9 @@ final class ServedEditor {
         let cpu = try self.cpuMilliseconds()
         let begin = Self.milliseconds(CLOCK_MONOTONIC)
         try self.send(message)
-        let told = try self.receive { Self.isDiagnostics($0) && $0["params"]?["version"]?.intValue == version }
+        let notified = try self.receive { Self.isDiagnostics($0) && $0["params"]?["version"]?.intValue == version }
         let wall = Self.milliseconds(CLOCK_MONOTONIC) - begin
-        guard told["params"]?["diagnostics"]?.arrayValue != nil else {
+        guard notified["params"]?["diagnostics"]?.arrayValue != nil else {
             throw Problem(description: "the server told no diagnostics")
         }
         return Press(wall: wall, cpu: try self.cpuMilliseconds() - cpu)

@@ -95,13 +95,13 @@ import Glibc
             JSONMember("ended_by", .string(exploration.ending.rawValue)),
             JSONMember("states", .int(Int64(exploration.states))),
             JSONMember("transitions", .int(Int64(exploration.transitions))),
-            JSONMember("run_states", .int(Int64(exploration.desks))),
-            JSONMember("cluster_states", .int(Int64(exploration.worlds))),
+            JSONMember("run_states", .int(Int64(exploration.runStates))),
+            JSONMember("cluster_states", .int(Int64(exploration.clusterStates))),
             JSONMember("machine_steps", .int(Int64(exploration.machineSteps))),
-            JSONMember("states_by_luck", .array(exploration.statesByLuck.map { .int(Int64($0)) })),
+            JSONMember("states_by_luck", .array(exploration.statesByFaults.map { .int(Int64($0)) })),
             JSONMember(
                 "states_by_step",
-                .object(exploration.crowdedSteps(12).map { JSONMember($0.step.text, .int(Int64($0.states))) })
+                .object(exploration.stepsWithMostStates(12).map { JSONMember($0.step.text, .int(Int64($0.states))) })
             ),
             JSONMember("ms", .int(Int64(seconds * 1_000))), JSONMember("rss_mb", .int(Int64(Self.peakMegabytes))),
         ])
@@ -176,7 +176,7 @@ private struct LeaseSearch {
         let model = self.model
         for index in states {
             model.eachNext(self.store.key(at: index)) { next in
-                self.store.warm(next)
+                self.store.prefetch(next)
                 self.nexts.append(next)
                 self.parents.append(index)
             }

@@ -55,26 +55,26 @@ struct FleetBenchmark: Sendable {
         var configuration = SSHClient.Configuration()
         configuration.idleTimeout = self.isCold ? .zero : .seconds(600)
         let client = try SSHClient(configuration)
-        let folder = "/tmp/selfheal-fleet-\(getpid())"
-        mkdir(folder, 0o700)
+        let directory = "/tmp/selfheal-fleet-\(getpid())"
+        mkdir(directory, 0o700)
         let runner = ReceiptCommandRunner(
             client: client,
             term: Term(UInt64(time(nil))),
             family: "benchmark",
-            localFolder: "\(folder)/local",
+            localDirectory: "\(directory)/local",
             memory: Memory()
         )
         let begin = Moment.now
         if !self.isCold || self.layer != .exchange {
             // The receipt directory is opened once per host and is not part of the measurement. Limit the concurrency,
             // because a thousand sshd processes that start together on one machine time out.
-            try await self.onAll(client, atOnce: 64) { node in try await self.once(-1, node, client, runner) }
+            try await self.onAll(client, concurrency: 64) { node in try await self.once(-1, node, client, runner) }
         }
         let ready = Moment.now
         let times = Mutex<[Double]>([])
         if self.layer == .run {
             let paced = PacedRunner(runner)
-            try await RunOnFleet(benchmark: self, runner: paced, folder: folder).carryOut()
+            try await RunOnFleet(benchmark: self, runner: paced, directory: directory).execute()
             times.withLock { $0 = paced.paces }
         } else {
             try await self.onAll(client) { node in
@@ -93,7 +93,7 @@ struct FleetBenchmark: Sendable {
 
     private func onAll(
         _ client: SSHClient,
-        atOnce limit: Int = .max,
+        concurrency limit: Int = .max,
         _ body: @escaping @Sendable (Node) async throws -> Void
     ) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -125,7 +125,7 @@ struct FleetBenchmark: Sendable {
             effectClass: .changes,
             repeating: .guarded,
             timeout: .minutes(2),
-            askedAt: SystemWallClock().now
+            requestedAt: SystemWallClock().now
         )
         let report = await runner.run(act, on: node) { _ in }
         guard report.ending == .exited(status: 0) else { throw Failure(description: "\(report.ending)") }
@@ -269,14 +269,14 @@ enum BenchmarkHost {
 struct RunOnFleet {
     let benchmark: FleetBenchmark
     let runner: any CommandRunner
-    let folder: String
+    let directory: String
 
-    func carryOut() async throws {
+    func execute() async throws {
         let plan = try GeneratedRunbook.compile(
-            GeneratedRunbook.fleet(steps: self.benchmark.repetitions, atOnce: self.benchmark.nodes.count)
+            GeneratedRunbook.fleet(steps: self.benchmark.repetitions, concurrency: self.benchmark.nodes.count)
         )
         let clock = SystemWallClock()
-        let store = try SQLiteStore.open(folder: "\(self.folder)/store", mode: .engine)
+        let store = try SQLiteStore.open(directory: "\(self.directory)/store", mode: .engine)
         let inventory = Inventory(clusterName: "fleet", clusterID: "", nodes: self.benchmark.nodes, services: [])
         let binding = RunBinding(
             run: RunID("fleet-\(getpid())"),
@@ -300,8 +300,8 @@ struct RunOnFleet {
         try await store.createRun(
             RunRow(summary: summary, plan: try JSONEncoding.encode(binding).canonicalBytes, source: "")
         )
-        let idle = IdleWorld()
-        let world = RunDriver.World(
+        let idle = NoOpPorts()
+        let dependencies = RunDriver.Dependencies(
             log: StoreLog(store: store),
             commands: self.runner,
             probes: idle,
@@ -309,7 +309,7 @@ struct RunOnFleet {
             observer: idle,
             clock: clock
         )
-        let outcome = try await RunDriver(binding: binding, world: world).run()
+        let outcome = try await RunDriver(binding: binding, dependencies: dependencies).run()
         await store.close()
         guard outcome == .succeeded else {
             throw FleetBenchmark.Failure(description: "the run came out \(outcome.rawValue)")

@@ -22,12 +22,12 @@ enum GeneratedRunbook {
     }
 
     /// Returns a runbook of no-op steps that each run concurrently on every node of a fleet.
-    static func fleet(steps: Int, atOnce: Int) -> String {
+    static func fleet(steps: Int, concurrency: Int) -> String {
         var text = self.head("fleet", "Do nothing, everywhere") + "targets: { fleet: { role: fleet } }\nsteps:\n"
         for index in 0..<steps {
             text += """
                   - id: step_\(index)
-                    run: { targets: fleet, command: ["true"], effect: changes, batch: { size: \(atOnce) } }
+                    run: { targets: fleet, command: ["true"], effect: changes, batch: { size: \(concurrency) } }
                     timeout: 2m
 
                 """

@@ -33,21 +33,21 @@ struct StepsBenchmark {
         self.nodes = (0..<targets).map { Node(name: NodeName("node-\($0)"), host: "node-\($0)", roles: ["fleet"]) }
         self.text =
             targets == 0
-            ? GeneratedRunbook.trivial(steps: steps) : GeneratedRunbook.fleet(steps: steps, atOnce: targets)
+            ? GeneratedRunbook.trivial(steps: steps) : GeneratedRunbook.fleet(steps: steps, concurrency: targets)
         self.plan = try GeneratedRunbook.compile(self.text)
         self.planDigest = self.plan.digest
     }
 
-    func measure(in folder: String?) async throws -> Measurement.Figures {
-        let folder = folder ?? "/tmp/selfheal-benchmark-\(getpid())"
-        defer { Self.removeStore(in: folder) }
-        Self.removeStore(in: folder)
-        let store = try SQLiteStore.open(folder: folder, mode: .engine)
-        try await self.carryOut("warm-up", in: store)
+    func measure(in directory: String?) async throws -> Measurement.Figures {
+        let directory = directory ?? "/tmp/selfheal-benchmark-\(getpid())"
+        defer { Self.removeStore(in: directory) }
+        Self.removeStore(in: directory)
+        let store = try SQLiteStore.open(directory: directory, mode: .engine)
+        try await self.execute("warm-up", in: store)
         let measurement = Measurement.begin()
         try await withThrowingTaskGroup { group in
             for number in 0..<self.runs {
-                group.addTask { try await self.carryOut("run-\(number)", in: store) }
+                group.addTask { try await self.execute("run-\(number)", in: store) }
             }
             try await group.waitForAll()
         }
@@ -57,7 +57,7 @@ struct StepsBenchmark {
         return figures
     }
 
-    private func carryOut(_ name: String, in store: SQLiteStore) async throws {
+    private func execute(_ name: String, in store: SQLiteStore) async throws {
         let clock = SystemWallClock()
         let binding = RunBinding(
             run: RunID(name),
@@ -67,7 +67,7 @@ struct StepsBenchmark {
             requestedBy: "benchmark"
         )
         try await store.createRun(self.row(of: binding, at: clock.now))
-        let driver = RunDriver(binding: binding, world: .idle(StoreLog(store: store), clock))
+        let driver = RunDriver(binding: binding, dependencies: .idle(StoreLog(store: store), clock))
         let outcome = try await driver.run()
         guard outcome == .succeeded else {
             throw Unexpected(description: "run \(name) came out \(outcome.rawValue)")
@@ -96,10 +96,10 @@ struct StepsBenchmark {
 
     private static let files = ["selfheal.db", "selfheal.db-wal", "selfheal.db-shm", "engine.lock"]
 
-    private static func removeStore(in folder: String) {
+    private static func removeStore(in directory: String) {
         for file in Self.files {
-            unlink("\(folder)/\(file)")
+            unlink("\(directory)/\(file)")
         }
-        rmdir(folder)
+        rmdir(directory)
     }
 }

@@ -29,9 +29,9 @@ import Glibc
             self.leave(self.usage)
         }
         switch (words.first, words.count) {
-        case ("hours", 3): self.hours(self.plan(words[1]), count, skipsQuietTime: false)
-        case ("quiet", 3): self.hours(self.plan(words[1]), count, skipsQuietTime: true)
-        case ("watch", 3): self.hours(self.plan(words[1]), count, skipsQuietTime: false, watch: "watch: {}")
+        case ("hours", 3): self.hours(self.plan(words[1]), count, skipsIdleRounds: false)
+        case ("quiet", 3): self.hours(self.plan(words[1]), count, skipsIdleRounds: true)
+        case ("watch", 3): self.hours(self.plan(words[1]), count, skipsIdleRounds: false, watch: "watch: {}")
         case ("runs", 4): self.runs(self.plan(words[1]), self.scenario(self.read(words[2])), count)
         case ("same", 4): self.same(self.plan(words[1]), self.scenario(self.read(words[2])), count)
         default: self.leave(self.usage)
@@ -41,7 +41,7 @@ import Glibc
     private static let usage =
         "usage: RehearsalBenchmark hours|quiet|watch RUNBOOK HOURS | runs|same RUNBOOK SCENARIO COUNT"
 
-    private static func hours(_ plan: Plan, _ hours: UInt64, skipsQuietTime: Bool, watch: String = "") {
+    private static func hours(_ plan: Plan, _ hours: UInt64, skipsIdleRounds: Bool, watch: String = "") {
         let scenario = self.scenario(
             """
             scenario: quiet
@@ -52,7 +52,7 @@ import Glibc
             """
         )
         let seconds = self.measure {
-            guard let result = Simulation.run(plan, in: scenario, seed: 1, skipsQuietTime: skipsQuietTime).result,
+            guard let result = Simulation.run(plan, in: scenario, seed: 1, skipsIdleRounds: skipsIdleRounds).result,
                 result.outcome == nil, result.endedAt.milliseconds == Int64(hours) * 3_600_000
             else {
                 self.leave("the runbook started although nothing happened, or these are too many hours")
@@ -65,7 +65,7 @@ import Glibc
         var well = 0
         let seconds = self.measure {
             for seed in 1...count {
-                well += Simulation.run(plan, in: scenario, seed: seed).result?.isWell == true ? 1 : 0
+                well += Simulation.run(plan, in: scenario, seed: seed).result?.isSuccessful == true ? 1 : 0
             }
         }
         print("{\"runs\": \(count), \"well\": \(well), \"s\": \(seconds), \"runs_s\": \(Double(count) / seconds)}")

@@ -50,13 +50,13 @@ enum WatchBenchmark {
         guard mkdtemp(&name) != nil else {
             throw EngineError("a folder for the store cannot be made")
         }
-        let folder = String(decoding: name.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        let engine = try Engine.open(try self.configuration(folder, count: count, port: port, width: width))
-        let looker = try Looker(width: width)
+        let directory = String(decoding: name.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let engine = try Engine.open(try self.configuration(directory, count: count, port: port, width: width))
+        let looker = try CountingProber(width: width)
         let daemon = Daemon(
             engine: engine,
             runbooks: [],
-            surroundings: Daemon.Dependencies(
+            dependencies: Daemon.Dependencies(
                 logger: Logger(clock: engine.clock) { _ in },
                 observer: { _ in Nobody() },
                 nextRun: { "none" },
@@ -82,23 +82,23 @@ enum WatchBenchmark {
         _ = await watch.result
         await engine.close()
         for file in ["", "-wal", "-shm"] {
-            unlink("\(folder)/store/selfheal.db\(file)")
+            unlink("\(directory)/store/selfheal.db\(file)")
         }
         exit(good == count ? 0 : 1)
     }
 
     private static func configuration(
-        _ folder: String,
+        _ directory: String,
         count: Int,
         port: Int,
         width: Int
     ) throws -> SelfhealConfiguration {
         let text = """
             cluster: { name: bench, kafka_brokers: [{ name: n, host: 127.0.0.77, port: 1 }] }
-            store: { folder: "\(folder)/store" }
+            store: { folder: "\(directory)/store" }
             """
         let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)
-        let loaded = SelfhealConfiguration.load(document, environment: [:], baseFolder: folder)
+        let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: directory)
         guard var configuration = loaded.configuration, let model = configuration.inventory.nodes.first else {
             throw EngineError("the configuration cannot be read: \(loaded.diagnostics)")
         }
@@ -145,7 +145,7 @@ private struct Moment {
 /// Probes each node once.
 ///
 /// A second probe of a node waits until the measurement ends.
-private final class Looker: ProbeRunner {
+private final class CountingProber: ProbeRunner {
     private struct State {
         /// The start of the first probe.
         ///
@@ -205,7 +205,7 @@ private final class Looker: ProbeRunner {
             return []
         }
         let probe = ZooKeeperProbe(address: node.host, clientPort: port, timeout: .seconds(5))
-        switch await probe.say(.ruok, using: self.prober) {
+        switch await probe.sendWord(.ruok, using: self.prober) {
         case .text("imok"):
             self.state.withLock { $0.good += 1 }
             return [

@@ -28,11 +28,11 @@ import Foundation
             }
             return
         }
-        let folder = URL(filePath: words.count > 1 ? words[1] : ".")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        let directory = URL(filePath: words.count > 1 ? words[1] : ".")
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         for hostile in HostileCorpus.refused + (words.last == "large" ? HostileCorpus.large : []) {
             let name = hostile.name.replacingOccurrences(of: " ", with: "-") + ".yaml"
-            try Data(hostile.bytes).write(to: folder.appending(path: name))
+            try Data(hostile.bytes).write(to: directory.appending(path: name))
         }
     }
 }

@@ -12,7 +12,7 @@ import Testing
 
 /// Tests DNS probes against a real server, and against servers that cannot answer.
 @Suite struct DNSProbeTests {
-    private static func look(
+    private static func healthCheck(
         _ name: String,
         _ type: DNSAddressType = .four,
         of server: String?,
@@ -20,7 +20,7 @@ import Testing
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
         let question = ProbeCall(.dns, ["name": name, "type": type.rawValue, "server": server])
-        return try await ProbeBench.look(.generic(question), resolverFile: resolverFile, timeout: timeout)
+        return try await ProbeFixture.healthCheck(.generic(question), resolverFile: resolverFile, timeout: timeout)
     }
 
     @Test func `a real server returns A and AAAA records, follows aliases, and reports missing names`() async throws {
@@ -31,26 +31,26 @@ import Testing
             "--address=/gone.example/", "--host-record=kafka.example,192.0.2.7,2001:db8::7",
             "--host-record=kafka.example,192.0.2.8", "--cname=alias.example,kafka.example",
         ]
-        try await ProbeBench.serving(port, "/usr/sbin/dnsmasq", options) {
+        try await ProbeFixture.serving(port, "/usr/sbin/dnsmasq", options) {
             let server = "127.0.0.1:\(port)"
-            let four = try await Self.look("kafka.example", of: server)
+            let four = try await Self.healthCheck("kafka.example", of: server)
             #expect(four["answered"] == .bool(true) && four["problem"] == .string(""), "\(four)")
             guard case .strings(let addresses) = four["addresses"] else {
                 Issue.record("\(four)")
                 return
             }
             #expect(addresses.sorted() == ["192.0.2.7", "192.0.2.8"])
-            let six = try await Self.look("KAFKA.example.", .six, of: server)
+            let six = try await Self.healthCheck("KAFKA.example.", .six, of: server)
             #expect(six["addresses"] == .strings(["2001:db8::7"]), "\(six)")
-            let alias = try await Self.look("alias.example", .six, of: server)
+            let alias = try await Self.healthCheck("alias.example", .six, of: server)
             #expect(alias["addresses"] == .strings(["2001:db8::7"]), "\(alias)")
 
-            let gone = try await Self.look("gone.example", of: server)
+            let gone = try await Self.healthCheck("gone.example", of: server)
             #expect(gone["answered"] == .bool(true) && gone["addresses"] == .strings([]), "\(gone)")
             #expect(gone["problem"] == .string("the name 'gone.example' does not exist"))
 
             // The server has no upstream resolver.
-            let other = try await Self.look("elsewhere.test", of: server)
+            let other = try await Self.healthCheck("elsewhere.test", of: server)
             #expect(other["answered"] == .bool(true) && other["addresses"] == nil, "\(other)")
             #expect(other.problemText.contains("REFUSED"))
         }
@@ -78,10 +78,10 @@ import Testing
             failing.stop()
             knowing.stop()
         }
-        let alone = try await Self.look("a.example", of: "127.0.0.1:\(failing.port)")
+        let alone = try await Self.healthCheck("a.example", of: "127.0.0.1:\(failing.port)")
         #expect(alone["answered"] == .bool(true) && alone["addresses"] == nil, "\(alone)")
         #expect(alone.problemText.contains("SERVFAIL"))
-        let known = try await Self.look("a.example", of: "127.0.0.1:\(knowing.port)")
+        let known = try await Self.healthCheck("a.example", of: "127.0.0.1:\(knowing.port)")
         #expect(known["addresses"] == .strings(["192.0.2.9"]), "\(known)")
     }
 
@@ -110,27 +110,27 @@ import Testing
             strange.stop()
         }
         for server in [silent, strange] {
-            let facts = try await Self.look("a.example", of: "127.0.0.1:\(server.port)")
+            let facts = try await Self.healthCheck("a.example", of: "127.0.0.1:\(server.port)")
             #expect(facts["addresses"] == nil && !facts.problemText.isEmpty, "\(facts)")
         }
         let mute = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { mute.stop() }
-        let nothing = try await Self.look("a.example", of: "127.0.0.1:\(mute.port)", timeout: Milliseconds(300))
+        let nothing = try await Self.healthCheck("a.example", of: "127.0.0.1:\(mute.port)", timeout: Milliseconds(300))
         #expect(nothing["answered"] == nil && !nothing.problemText.isEmpty, "\(nothing)")
-        try await ProbeBench.withClosedPort { port in
-            let facts = try await Self.look("a.example", of: "127.0.0.1:\(port)")
+        try await ProbeFixture.withClosedPort { port in
+            let facts = try await Self.healthCheck("a.example", of: "127.0.0.1:\(port)")
             #expect(facts["answered"] == .bool(false) && facts["addresses"] == nil, "\(facts)")
         }
     }
 
     @Test func `an invalid name and a missing name server are reported`() async throws {
         for name in ["", "a..b", String(repeating: "a", count: 64), "ä.example", "a b"] {
-            let facts = try await Self.look(name, of: "127.0.0.1:1")
+            let facts = try await Self.healthCheck(name, of: "127.0.0.1:1")
             #expect(facts["answered"] == nil && facts.problemText.contains("no name"), "\(facts)")
         }
-        let lost = try await Self.look("a.example", of: nil)
+        let lost = try await Self.healthCheck("a.example", of: nil)
         #expect(lost["answered"] == nil && lost.problemText.contains("'/dev/null' lists no name server"), "\(lost)")
-        let odd = try await Self.look("a.example", of: "a b")
+        let odd = try await Self.healthCheck("a.example", of: "a b")
         #expect(odd.problemText.contains("not a valid name server address"), "\(odd)")
     }
 }

@@ -21,14 +21,14 @@ import Testing
             }
         }
         defer { server.stop() }
-        try await ProbeBench.inFolder { folder in
-            try "s3cret/word\n".write(toFile: "\(folder)/password", atomically: true, encoding: .utf8)
+        try await ProbeFixture.inDirectory { directory in
+            try "s3cret/word\n".write(toFile: "\(directory)/password", atomically: true, encoding: .utf8)
             let (url, port) = ("http://127.0.0.1:\(server.port)", "\(server.port)")
             var endpoint = HTTPEndpoint(url: "http://*:\(port)")
-            (endpoint.username, endpoint.password) = ("monitor", .file("\(folder)/password"))
+            (endpoint.username, endpoint.password) = ("monitor", .file("\(directory)/password"))
             endpoint.headers = ["Origin": "http://selfheal"]
-            let node = ProbeBench.node()
-            let facts = try await ProbeBench.look(
+            let node = ProbeFixture.node()
+            let facts = try await ProbeFixture.healthCheck(
                 .http(url: nil, port: port, path: "/"),
                 at: node,
                 endpoints: [endpoint]
@@ -36,16 +36,16 @@ import Testing
             #expect(facts["status"] == .int(200))
             #expect(facts["body"]?.text.hasPrefix("Basic <secret> http://selfheal") == true)
             let jmx = ProbeCall(.jmx, ["port": port, "mbean": "a:b=c", "attribute": "d"])
-            _ = try await ProbeBench.look(.generic(jmx), at: node, endpoints: [endpoint])
+            _ = try await ProbeFixture.healthCheck(.generic(jmx), at: node, endpoints: [endpoint])
             var bearer = HTTPEndpoint(url: url)
             bearer.token = endpoint.password
-            _ = try await ProbeBench.look(
+            _ = try await ProbeFixture.healthCheck(
                 .generic(ProbeCall(.prometheus, ["url": url, "query": "up"])),
                 endpoints: [bearer]
             )
-            bearer.token = .file("\(folder)/missing")
-            let missing = try await ProbeBench.look(.http(url: url, port: nil, path: "/"), endpoints: [bearer])
-            #expect(missing["answered"] == nil && missing.problemText.contains("\(folder)/missing"), "\(missing)")
+            bearer.token = .file("\(directory)/missing")
+            let missing = try await ProbeFixture.healthCheck(.http(url: url, port: nil, path: "/"), endpoints: [bearer])
+            #expect(missing["answered"] == nil && missing.problemText.contains("\(directory)/missing"), "\(missing)")
         }
         let basic = "Basic bW9uaXRvcjpzM2NyZXQvd29yZA== http://selfheal"
         #expect(seen.withLock { $0 } == [basic, basic, "Bearer s3cret/word -"])

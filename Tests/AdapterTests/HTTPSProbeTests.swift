@@ -38,11 +38,12 @@ import Testing
         """
 
     @Test func `an HTTPS response counts only if the certificate is trusted`() async throws {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "https-probe-\(UUID().uuidString)").path()
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let certificate = try MailSink.Certificate(in: folder)
-        let place = "\(folder)/port"
+        let directory = FileManager.default.temporaryDirectory.appending(path: "https-probe-\(UUID().uuidString)")
+            .path()
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let certificate = try MailSink.Certificate(in: directory)
+        let place = "\(directory)/port"
         let server = try startProgram(
             "/usr/bin/python3",
             ["-c", Self.program, certificate.certificate, certificate.key, place]
@@ -58,27 +59,30 @@ import Testing
         }
         let port = try #require(Int(String(contentsOfFile: place, encoding: .utf8)))
 
-        let trusted = try await Self.look("https://127.0.0.1:\(port)/health?deep", trusting: certificate.certificate)
+        let trusted = try await Self.healthCheck(
+            "https://127.0.0.1:\(port)/health?deep",
+            trusting: certificate.certificate
+        )
         #expect(trusted["answered"] == .bool(true), "\(trusted)")
         #expect(trusted["status"] == .int(418))
         #expect(trusted["body"] == .string("asked for /health?deep"))
         #expect(trusted["problem"] == .string(""))
 
         // The server's identity is unverified, so the facts are unknown.
-        let stranger = try await Self.look("https://127.0.0.1:\(port)/health", trusting: nil)
-        #expect(stranger["answered"] == nil && stranger["status"] == nil, "\(stranger)")
-        #expect(stranger["problem"] != .string("") && stranger["problem"] != nil)
+        let unexpected = try await Self.healthCheck("https://127.0.0.1:\(port)/health", trusting: nil)
+        #expect(unexpected["answered"] == nil && unexpected["status"] == nil, "\(unexpected)")
+        #expect(unexpected["problem"] != .string("") && unexpected["problem"] != nil)
     }
 
     @Test func `a refused connection is a definite answer over TLS, too`() async throws {
-        try await ProbeBench.withClosedPort { port in
-            let facts = try await Self.look("https://127.0.0.1:\(port)/", trusting: nil)
+        try await ProbeFixture.withClosedPort { port in
+            let facts = try await Self.healthCheck("https://127.0.0.1:\(port)/", trusting: nil)
             #expect(facts["answered"] == .bool(false), "\(facts)")
             #expect(facts["problem"] == .string("connection refused"))
         }
     }
 
-    private static func look(_ url: String, trusting authorities: String?) async throws -> [String: Fact] {
+    private static func healthCheck(_ url: String, trusting authorities: String?) async throws -> [String: Fact] {
         let prober = try SocketProber()
         let client = try SSHClient()
         let transfer = CurlTransfer()

@@ -21,7 +21,7 @@ import Testing
         scene.topics["orders"] = [
             .init(leader: 1, replicas: [1, 2, 3]), .init(leader: 2, replicas: [2, 3, 1], inSync: [2, 3]),
         ]
-        scene.leastInSync["orders"] = 2
+        scene.minInSync["orders"] = 2
         return scene
     }
 

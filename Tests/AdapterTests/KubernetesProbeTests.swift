@@ -16,7 +16,7 @@ import Testing
 
 /// Tests pod probes against a server that responds like the Kubernetes API, and against others that do not.
 @Suite struct KubernetesProbeTests {
-    private static func look(
+    private static func healthCheck(
         _ question: ProbeCall<String>,
         _ access: KubernetesAccess?,
         timeout: Milliseconds = .minutes(5)
@@ -105,16 +105,22 @@ import Testing
             "\(path)/kafka-2": Self.pod("kafka-2", isLeaving: true),
         ])
         defer { server.stop() }
-        let ready = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]), access)
+        let ready = try await Self.healthCheck(
+            ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]),
+            access
+        )
         #expect(ready["answered"] == .bool(true) && ready["ready"] == .bool(true), "\(ready)")
         #expect(ready["phase"] == .string("Running") && ready["restarts"] == .int(3) && ready["problem"] == .string(""))
-        let sick = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-1"]), access)
+        let sick = try await Self.healthCheck(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-1"]), access)
         #expect(sick["ready"] == .bool(false) && sick["reason"] == .string("CrashLoopBackOff"), "\(sick)")
         #expect(sick["not_ready"] == .strings(["kafka-1"]) && sick["ready_pods"] == .int(0))
-        let leaving = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-2"]), access)
+        let leaving = try await Self.healthCheck(
+            ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-2"]),
+            access
+        )
         #expect(leaving["ready"] == .bool(false) && leaving["reason"] == .string("Terminating"), "\(leaving)")
         // A missing pod is a definite answer.
-        let gone = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-3"]), access)
+        let gone = try await Self.healthCheck(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-3"]), access)
         #expect(gone["ready"] == .bool(false) && gone["pods"] == .int(0), "\(gone)")
         #expect(gone["problem"] == .string("there is no pod 'kafka-3' in 'kafka'"))
     }
@@ -134,18 +140,18 @@ import Testing
             "\(path)app%3Dstrange": Self.list([Self.pod("kafka-0", in: "other", kind: "")]),
         ])
         defer { server.stop() }
-        func look(_ selector: String) async throws -> [String: Fact] {
-            try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "selector": selector]), access)
+        func healthCheck(_ selector: String) async throws -> [String: Fact] {
+            try await Self.healthCheck(ProbeCall(.kubernetes, ["namespace": "kafka", "selector": selector]), access)
         }
-        let some = try await look("app=kafka,tier in (a)")
+        let some = try await healthCheck("app=kafka,tier in (a)")
         #expect(some["pods"] == .int(2) && some["ready_pods"] == .int(1) && some["ready"] == .bool(false), "\(some)")
         #expect(some["not_ready"] == .strings(["kafka-1"]) && some["restarts"] == .int(3))
         #expect(some["phase"] == .unknown("the pods are in several phases"))
         // A typo in the labels looks like a missing service.
-        let none = try await look("app=nothing")
+        let none = try await healthCheck("app=nothing")
         #expect(none["pods"] == .int(0) && none["ready"] == nil && none.problemText == "no pod has these labels")
         for selector in ["app=more", "app=strange"] {
-            let facts = try await look(selector)
+            let facts = try await healthCheck(selector)
             #expect(facts["answered"] == .bool(true) && facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
         }
     }
@@ -163,15 +169,18 @@ import Testing
             ProbeCall(.kubernetes, ["namespace": "kafak", "pod": "kafka-0"]),
             ProbeCall(.kubernetes, ["namespace": "kafak", "selector": "a"]),
         ] {
-            let facts = try await Self.look(question, access)
+            let facts = try await Self.healthCheck(question, access)
             #expect(facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
             #expect(facts.problemText == "the namespace 'kafak' does not exist")
         }
         #expect(
-            try await Self.look(ProbeCall(.kubernetes, ["namespace": "busy", "pod": "kafka-0"]), access)["ready"]
+            try await Self.healthCheck(ProbeCall(.kubernetes, ["namespace": "busy", "pod": "kafka-0"]), access)["ready"]
                 == .bool(false)
         )
-        let hidden = try await Self.look(ProbeCall(.kubernetes, ["namespace": "hidden", "pod": "kafka-0"]), access)
+        let hidden = try await Self.healthCheck(
+            ProbeCall(.kubernetes, ["namespace": "hidden", "pod": "kafka-0"]),
+            access
+        )
         #expect(hidden["ready"] == nil && hidden.problemText.contains("may not exist"), "\(hidden)")
 
         // A Role, unlike a ClusterRole, proves that its namespace exists.
@@ -181,7 +190,9 @@ import Testing
         ])
         defer { other.stop() }
         #expect(
-            try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]), scoped)["ready"]
+            try await Self.healthCheck(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]), scoped)[
+                "ready"
+            ]
                 == .bool(false)
         )
     }
@@ -204,18 +215,18 @@ import Testing
         let path = "/api/v1/namespaces/kafka/pods/kafka-0"
         let (server, open) = try Self.server([path: Self.pod("kafka-0")], token: "second")
         defer { server.stop() }
-        try await ProbeBench.inFolder { folder in
+        try await ProbeFixture.inDirectory { directory in
             var access = open
-            access.token = .file("\(folder)/token")
+            access.token = .file("\(directory)/token")
             let question = ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])
-            let missing = try await Self.look(question, access)
-            #expect(missing["answered"] == nil && missing.problemText.contains("\(folder)/token"), "\(missing)")
-            try "first\n".write(toFile: "\(folder)/token", atomically: true, encoding: .utf8)
-            let refused = try await Self.look(question, access)
+            let missing = try await Self.healthCheck(question, access)
+            #expect(missing["answered"] == nil && missing.problemText.contains("\(directory)/token"), "\(missing)")
+            try "first\n".write(toFile: "\(directory)/token", atomically: true, encoding: .utf8)
+            let refused = try await Self.healthCheck(question, access)
             #expect(refused["answered"] == .bool(true) && refused["ready"] == nil, "\(refused)")
             #expect(refused.problemText == "Unauthorized: Unauthorized")
-            try "second\n".write(toFile: "\(folder)/token", atomically: true, encoding: .utf8)
-            #expect(try await Self.look(question, access)["ready"] == .bool(true))
+            try "second\n".write(toFile: "\(directory)/token", atomically: true, encoding: .utf8)
+            #expect(try await Self.healthCheck(question, access)["ready"] == .bool(true))
         }
     }
 
@@ -231,16 +242,19 @@ import Testing
     func `an unexpected response gives no pod facts`(body: String) async throws {
         let (server, access) = try Self.server(["/api/v1/namespaces/kafka/pods/kafka-0": body])
         defer { server.stop() }
-        let facts = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]), access)
+        let facts = try await Self.healthCheck(
+            ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]),
+            access
+        )
         #expect(facts["answered"] == .bool(true) && facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
         #expect(!facts.problemText.isEmpty && facts.problemText.count < 700)
     }
 
     @Test func `an invalid probe is reported, and a timeout or refusal gives no pod facts`() async throws {
         let question = ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])
-        let nobody = try await Self.look(question, nil)
+        let nobody = try await Self.healthCheck(question, nil)
         #expect(nobody.problemText.contains("kubernetes: { url"), "\(nobody)")
-        let path = try await Self.look(
+        let path = try await Self.healthCheck(
             ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "../secrets"]),
             KubernetesAccess(url: "http://127.0.0.1:1")
         )
@@ -252,7 +266,7 @@ import Testing
             for _ in 0..<400 { connection.send(Array(repeating: 0x20, count: 1 << 16)) }
         }
         defer { endless.stop() }
-        let long = try await Self.look(question, KubernetesAccess(url: "http://127.0.0.1:\(endless.port)"))
+        let long = try await Self.healthCheck(question, KubernetesAccess(url: "http://127.0.0.1:\(endless.port)"))
         #expect(long["ready"] == nil && !long.problemText.isEmpty, "\(long)")
 
         // A response that trickles in still times out.
@@ -262,16 +276,16 @@ import Testing
             connection.waitUntilClosed()
         }
         defer { slow.stop() }
-        let late = try await Self.look(
+        let late = try await Self.healthCheck(
             question,
             KubernetesAccess(url: "http://127.0.0.1:\(slow.port)"),
             timeout: Milliseconds(300)
         )
         #expect(late["answered"] == nil && late["ready"] == nil && !late.problemText.isEmpty, "\(late)")
 
-        try await ProbeBench.withClosedPort { port in
+        try await ProbeFixture.withClosedPort { port in
             let access = KubernetesAccess(url: "http://127.0.0.1:\(port)")
-            let facts = try await Self.look(question, access)
+            let facts = try await Self.healthCheck(question, access)
             #expect(facts["answered"] == .bool(false) && facts["ready"] == nil, "\(facts)")
             // A refusal by the Kubernetes API is not a refusal by the broker.
             let node = Node(name: "kafka-0", host: "127.0.0.1", roles: ["kafka_broker"])
@@ -288,10 +302,10 @@ import Testing
     }
 
     @Test func `an untrusted API server gives no facts`() async throws {
-        try await ProbeBench.inFolder { folder in
-            let certificate = try MailSink.Certificate(in: folder)
+        try await ProbeFixture.inDirectory { directory in
+            let certificate = try MailSink.Certificate(in: directory)
             let port = try TestServer.freePort()
-            try Self.pod("kafka-0").write(toFile: "\(folder)/kafka-0", atomically: true, encoding: .utf8)
+            try Self.pod("kafka-0").write(toFile: "\(directory)/kafka-0", atomically: true, encoding: .utf8)
             let program = """
                 import http.server, ssl, sys
                 class Answers(http.server.BaseHTTPRequestHandler):
@@ -309,14 +323,14 @@ import Testing
                 server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
                 server.serve_forever()
                 """
-            let words = ["-c", program, certificate.certificate, certificate.key, folder, "\(port)"]
-            try await ProbeBench.serving(port, "/usr/bin/python3", words) {
+            let words = ["-c", program, certificate.certificate, certificate.key, directory, "\(port)"]
+            try await ProbeFixture.serving(port, "/usr/bin/python3", words) {
                 let question = ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])
                 var access = KubernetesAccess(url: "https://127.0.0.1:\(port)")
-                let stranger = try await Self.look(question, access)
-                #expect(stranger["answered"] == nil && !stranger.problemText.isEmpty, "\(stranger)")
+                let unexpected = try await Self.healthCheck(question, access)
+                #expect(unexpected["answered"] == nil && !unexpected.problemText.isEmpty, "\(unexpected)")
                 access.authorities = certificate.certificate
-                #expect(try await Self.look(question, access)["ready"] == .bool(true))
+                #expect(try await Self.healthCheck(question, access)["ready"] == .bool(true))
             }
         }
     }

@@ -13,30 +13,30 @@ import Testing
 /// Tests local commands, which a supervisor process that outlives the engine starts without a shell.
 @Suite struct LocalCommandTests {
     private final class Machine {
-        let folder = "/tmp/selfheal-local-\(UUID().uuidString.prefix(8))"
+        let directory = "/tmp/selfheal-local-\(UUID().uuidString.prefix(8))"
         let memory = FakeIncarnations()
 
         init() throws {
-            try FileManager.default.createDirectory(atPath: self.folder, withIntermediateDirectories: true)
+            try FileManager.default.createDirectory(atPath: self.directory, withIntermediateDirectories: true)
         }
 
         deinit {
-            try? FileManager.default.removeItem(atPath: self.folder)
+            try? FileManager.default.removeItem(atPath: self.directory)
         }
 
         func engine(
             term: UInt64 = 1,
             supervisor: LocalSupervisor = LocalSupervisor(),
-            patience: ReceiptCommandRunner.RetrySettings = ReceiptCommandRunner.RetrySettings()
+            timeLimit: ReceiptCommandRunner.RetrySettings = ReceiptCommandRunner.RetrySettings()
         ) throws -> ReceiptCommandRunner {
             ReceiptCommandRunner(
                 client: try SSHClient(),
                 term: Term(term),
                 family: "test",
-                localFolder: "\(self.folder)/effects",
+                localDirectory: "\(self.directory)/effects",
                 supervisor: supervisor,
                 memory: self.memory,
-                patience: patience
+                timeLimit: timeLimit
             )
         }
 
@@ -51,21 +51,21 @@ import Testing
                 effectClass: .changes,
                 repeating: .guarded,
                 timeout: .seconds(60),
-                askedAt: SystemWallClock().now
+                requestedAt: SystemWallClock().now
             )
             act.setting.directory = directory
             return act
         }
 
         func receipt(_ file: String, of act: Action) -> [Substring] {
-            let text = try? String(contentsOfFile: "\(self.folder)/effects/\(act.effect)/\(file)", encoding: .utf8)
+            let text = try? String(contentsOfFile: "\(self.directory)/effects/\(act.effect)/\(file)", encoding: .utf8)
             return (text ?? "").split(whereSeparator: \.isWhitespace)
         }
 
         /// Returns the size of a receipt file.
         func size(_ file: String, of act: Action) -> Int {
             var status = stat()
-            return stat("\(self.folder)/effects/\(act.effect)/\(file)", &status) == 0 ? Int(status.st_size) : 0
+            return stat("\(self.directory)/effects/\(act.effect)/\(file)", &status) == 0 ? Int(status.st_size) : 0
         }
 
         /// Waits up to a minute for a receipt file to appear.
@@ -92,7 +92,7 @@ import Testing
     @Test func `a command survives its engine, and the next engine gets its result`() async throws {
         let machine = try Machine()
         let act = machine.act([
-            "sh", "-c", "until [ -e '\(machine.folder)/go' ]; do sleep 0.01; done; echo late; exit 7",
+            "sh", "-c", "until [ -e '\(machine.directory)/go' ]; do sleep 0.01; done; echo late; exit 7",
         ])
         do {
             let first = try machine.engine()
@@ -102,7 +102,7 @@ import Testing
             _ = await lost.value
         }
         // The first engine's supervisor is no longer referenced.
-        _ = FileManager.default.createFile(atPath: "\(machine.folder)/go", contents: nil)
+        _ = FileManager.default.createFile(atPath: "\(machine.directory)/go", contents: nil)
         let report = try await machine.engine(term: 2).inquire(act, on: nil)
         #expect(report.ending == .exited(status: 7))
         #expect(report.standardOutput == "late\n")
@@ -111,8 +111,8 @@ import Testing
     /// Returns an engine that has prepared to start commands, as the daemon does.
     private func ready(_ machine: Machine, term: UInt64) async throws -> ReceiptCommandRunner {
         let supervisor = LocalSupervisor()
-        let folder = "\(machine.folder)/effects"
-        await ReceiptCommandRunner.prepareReceipts(in: folder, term: Term(term), supervisor: supervisor)
+        let directory = "\(machine.directory)/effects"
+        await ReceiptCommandRunner.prepareReceipts(in: directory, term: Term(term), supervisor: supervisor)
         return try machine.engine(term: term, supervisor: supervisor)
     }
 
@@ -121,10 +121,10 @@ import Testing
     @Test func `preallocated receipts behave like other receipts`() async throws {
         let machine = try Machine()
         let engine = try await self.ready(machine, term: 1)
-        let spare = "\(machine.folder)/effects/.spare"
+        let spare = "\(machine.directory)/effects/.spare"
         let before = try FileManager.default.contentsOfDirectory(atPath: spare)
         #expect(!before.isEmpty)
-        let count = "\(machine.folder)/count"
+        let count = "\(machine.directory)/count"
         let acts = (0..<before.count + 4).map { number in
             let script = "echo \(number) >>'\(count)'; echo \(number); exit \(number)"
             return machine.act(["sh", "-c", script], as: EffectID("run.step.here.\(number).0"))
@@ -154,12 +154,12 @@ import Testing
         let machine = try Machine()
         let older = try await self.ready(machine, term: 1)
         let newer = try await self.ready(machine, term: 2)
-        let act = machine.act(["touch", "\(machine.folder)/here"])
+        let act = machine.act(["touch", "\(machine.directory)/here"])
         guard case .notSent = await older.run(act, on: nil, onOutput: { _ in }).ending else {
             Issue.record("the store has seen a newer term")
             return
         }
-        #expect(!FileManager.default.fileExists(atPath: "\(machine.folder)/here"))
+        #expect(!FileManager.default.fileExists(atPath: "\(machine.directory)/here"))
         let next = machine.act(["true"], as: "run.step.here.2.0")
         #expect(await newer.run(next, on: nil) { _ in }.ending == .exited(status: 0))
     }
@@ -167,7 +167,7 @@ import Testing
     @Test func `deleting preallocated receipts does not stop the engine`() async throws {
         let machine = try Machine()
         let engine = try await self.ready(machine, term: 1)
-        try FileManager.default.removeItem(atPath: "\(machine.folder)/effects")
+        try FileManager.default.removeItem(atPath: "\(machine.directory)/effects")
         #expect(await engine.run(machine.act(["true"]), on: nil) { _ in }.ending == .exited(status: 0))
     }
 
@@ -176,12 +176,12 @@ import Testing
     {
         let machine = try Machine()
         let engine = try machine.engine()
-        let act = machine.act(["sh", "-c", "until [ -e '\(machine.folder)/go' ]; do sleep 0.01; done"])
+        let act = machine.act(["sh", "-c", "until [ -e '\(machine.directory)/go' ]; do sleep 0.01; done"])
         async let report = engine.run(act, on: nil) { _ in }
         try await machine.wait(for: "pid", of: act)
         let supervisor = try #require(pid_t(machine.receipt("pid", of: act)[1]))
         kill(supervisor, SIGKILL)
-        _ = FileManager.default.createFile(atPath: "\(machine.folder)/go", contents: nil)
+        _ = FileManager.default.createFile(atPath: "\(machine.directory)/go", contents: nil)
         guard case .inDoubt(_, mayStillRun: false) = await report.ending else {
             Issue.record("nobody saw how it ended")
             return
@@ -223,11 +223,11 @@ import Testing
         #expect(machine.size("out", of: quick) < 1_000_000)
 
         let print =
-            "for i in $(seq 2000); do [ -e '\(machine.folder)/done' ] && exit; head -c 10000 /dev/zero; sleep 0.01; done"
+            "for i in $(seq 2000); do [ -e '\(machine.directory)/done' ] && exit; head -c 10000 /dev/zero; sleep 0.01; done"
         let left = machine.act(["sh", "-c", "(\(print)) & exit 0"], as: "run.step.here.2.0")
         #expect(await engine.run(left, on: nil) { _ in }.ending == .exited(status: 0))
         try await machine.wait(until: { machine.size("out.tail", of: left) > 0 })
-        _ = FileManager.default.createFile(atPath: "\(machine.folder)/done", contents: nil)
+        _ = FileManager.default.createFile(atPath: "\(machine.directory)/done", contents: nil)
     }
 
     @Test func `a command inherits the engine's environment without its secrets`() async throws {
@@ -252,9 +252,9 @@ import Testing
     // command that it starts waits for such a mount.
     @Test func `a command that hangs on startup is abandoned, and the next one starts`() async throws {
         let machine = try Machine()
-        var patience = ReceiptCommandRunner.RetrySettings()
-        patience.start = .milliseconds(300)
-        let engine = try machine.engine(patience: patience)
+        var timeLimit = ReceiptCommandRunner.RetrySettings()
+        timeLimit.start = .milliseconds(300)
+        let engine = try machine.engine(timeLimit: timeLimit)
         let first = machine.act(["sh", "-c", "echo $PPID"])
         let supervisor = try #require(pid_t(await engine.run(first, on: nil) { _ in }.standardOutput.dropLast()))
         kill(supervisor, SIGSTOP)
@@ -273,9 +273,9 @@ import Testing
     @Test(.enabled(if: geteuid() == 0, "needs root, to mount"))
     func `a command times out even on a full disk`() async throws {
         let machine = try Machine()
-        #expect(mount("tmpfs", machine.folder, "tmpfs", 0, "size=2m") == 0)
-        defer { umount2(machine.folder, Int32(MNT_DETACH)) }
-        var act = machine.act(["sh", "-c", "cat /dev/zero >'\(machine.folder)/ballast'; sleep 60"])
+        #expect(mount("tmpfs", machine.directory, "tmpfs", 0, "size=2m") == 0)
+        defer { umount2(machine.directory, Int32(MNT_DETACH)) }
+        var act = machine.act(["sh", "-c", "cat /dev/zero >'\(machine.directory)/ballast'; sleep 60"])
         act.timeout = .seconds(1)
         #expect(try await machine.engine().run(act, on: nil) { _ in }.ending == .timedOut)
     }
@@ -286,14 +286,14 @@ import Testing
         let absent = await engine.run(machine.act(["no-such-program"]), on: nil) { _ in }
         #expect(absent.ending == .exited(status: 127))
         #expect(absent.standardError == "no-such-program: not found\n")
-        let folder = await engine.run(machine.act([machine.folder], as: "run.step.here.2.0"), on: nil) { _ in }
-        #expect(folder.ending == .exited(status: 126))
-        let nowhere = machine.act(["true"], as: "run.step.here.3.0", directory: "\(machine.folder)/none")
+        let directory = await engine.run(machine.act([machine.directory], as: "run.step.here.2.0"), on: nil) { _ in }
+        #expect(directory.ending == .exited(status: 126))
+        let nowhere = machine.act(["true"], as: "run.step.here.3.0", directory: "\(machine.directory)/none")
         guard case .notSent(let reason) = await engine.run(nowhere, on: nil, onOutput: { _ in }).ending else {
             Issue.record("it has no folder to run in")
             return
         }
-        #expect(reason.contains("\(machine.folder)/none: No such file or directory"))
+        #expect(reason.contains("\(machine.directory)/none: No such file or directory"))
     }
 
     @Test func `concurrent commands each get their own result`() async throws {

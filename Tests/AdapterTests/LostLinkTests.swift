@@ -14,13 +14,13 @@ import Testing
 
 /// Tests stopping a command while the connection to its host is down, against a real sshd.
 @Suite struct LostLinkTests {
-    private let folder = "/tmp/selfheal-link-\(UUID().uuidString.prefix(8))"
+    private let directory = "/tmp/selfheal-link-\(UUID().uuidString.prefix(8))"
     private let server: TestServer
     private let node: Node
 
     init() throws {
-        try FileManager.default.createDirectory(atPath: self.folder, withIntermediateDirectories: true)
-        self.server = try TestServer(home: self.folder)
+        try FileManager.default.createDirectory(atPath: self.directory, withIntermediateDirectories: true)
+        self.server = try TestServer(home: self.directory)
         var node = Node(name: "alpha", host: "127.0.0.1", roles: [])
         node.ssh = SSHAccess(
             address: "127.0.0.1",
@@ -33,16 +33,16 @@ import Testing
     }
 
     private func runner(stop: Duration = .seconds(60), slack: Duration = .seconds(60)) throws -> ReceiptCommandRunner {
-        var patience = ReceiptCommandRunner.RetrySettings()
-        patience.stop = stop
-        patience.slack = slack
+        var timeLimit = ReceiptCommandRunner.RetrySettings()
+        timeLimit.stop = stop
+        timeLimit.slack = slack
         return ReceiptCommandRunner(
             client: try SSHClient(),
             term: Term(1),
             family: "link",
-            localFolder: "\(self.folder)/local",
+            localDirectory: "\(self.directory)/local",
             memory: FakeIncarnations(),
-            patience: patience
+            timeLimit: timeLimit
         )
     }
 
@@ -52,12 +52,12 @@ import Testing
             step: "step",
             target: "alpha",
             attempt: 1,
-            command: .arguments(["sh", "-c", "echo $$ >'\(self.folder)/pid'; while :; do sleep 1; done"]),
+            command: .arguments(["sh", "-c", "echo $$ >'\(self.directory)/pid'; while :; do sleep 1; done"]),
             summary: "stay",
             effectClass: .changes,
             repeating: .guarded,
             timeout: timeout,
-            askedAt: SystemWallClock().now
+            requestedAt: SystemWallClock().now
         )
     }
 
@@ -71,7 +71,7 @@ import Testing
     private func pid() async throws -> pid_t {
         let end = ContinuousClock.now + .seconds(90)
         while ContinuousClock.now < end {
-            let text = try? String(contentsOfFile: "\(self.folder)/pid", encoding: .utf8)
+            let text = try? String(contentsOfFile: "\(self.directory)/pid", encoding: .utf8)
             if let pid = text.flatMap({ pid_t($0.trimmingCharacters(in: .whitespacesAndNewlines)) }) {
                 return pid
             }
@@ -81,7 +81,7 @@ import Testing
     }
 
     private func clean() {
-        try? FileManager.default.removeItem(atPath: self.folder)
+        try? FileManager.default.removeItem(atPath: self.directory)
     }
 
     @Test func `a stop is retried while the link is down, and confirmed when it is back`() async throws {

@@ -38,7 +38,7 @@ import Testing
         let monitor = NodeMonitor(probe: .http(HTTPProbeSpec(url: nil, port: "80", path: nil)))
         let facts = monitor.judged(
             ["answered": .bool(true), "status": .int(status)],
-            about: ProbeBench.node(),
+            about: ProbeFixture.node(),
             asking: .http(url: nil, port: "80", path: "/")
         )
         #expect(facts["health"] == health.map { .string($0) })
@@ -49,12 +49,15 @@ import Testing
             if connection.request() != nil { connection.answer("503 Service Unavailable") }
         }
         defer { proxy.stop() }
-        try await ProbeBench.withClosedPort { closed in
+        try await ProbeFixture.withClosedPort { closed in
             let url = "http://127.0.0.1:\(closed)"
             for port in [closed, proxy.port] {
                 var endpoint = HTTPEndpoint(url: url)
                 endpoint.proxy = "http://127.0.0.1:\(port)"
-                let facts = try await ProbeBench.look(.http(url: url, port: nil, path: "/"), endpoints: [endpoint])
+                let facts = try await ProbeFixture.healthCheck(
+                    .http(url: url, port: nil, path: "/"),
+                    endpoints: [endpoint]
+                )
                 #expect(facts["answered"] == nil && facts["status"] == nil, "\(facts)")
                 #expect(facts.problemText.contains("proxy"))
             }
@@ -62,8 +65,10 @@ import Testing
     }
 
     @Test func `a name whose addresses all refuse is down over TLS too`() async throws {
-        try await ProbeBench.withClosedPort { port in
-            let facts = try await ProbeBench.look(.http(url: "https://localhost:\(port)/", port: nil, path: "/"))
+        try await ProbeFixture.withClosedPort { port in
+            let facts = try await ProbeFixture.healthCheck(
+                .http(url: "https://localhost:\(port)/", port: nil, path: "/")
+            )
             #expect(facts["answered"] == .bool(false), "\(facts)")
         }
     }

@@ -12,42 +12,45 @@ import Testing
 
 /// Tests queries against a real Prometheus, and against servers that imitate one.
 @Suite struct PrometheusProbeTests {
-    private static func look(
+    private static func healthCheck(
         _ query: String,
         at url: String,
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
-        try await ProbeBench.look(.generic(ProbeCall(.prometheus, ["url": url, "query": query])), timeout: timeout)
+        try await ProbeFixture.healthCheck(
+            .generic(ProbeCall(.prometheus, ["url": url, "query": query])),
+            timeout: timeout
+        )
     }
 
     @Test func `a real Prometheus is queried`() async throws {
-        try await ProbeBench.inFolder { folder in
-            let configuration = "\(folder)/prometheus.yml"
+        try await ProbeFixture.inDirectory { directory in
+            let configuration = "\(directory)/prometheus.yml"
             try "scrape_configs: []\n".write(toFile: configuration, atomically: true, encoding: .utf8)
             let port = try TestServer.freePort()
             let options = [
-                "--config.file=\(configuration)", "--storage.tsdb.path=\(folder)/data",
+                "--config.file=\(configuration)", "--storage.tsdb.path=\(directory)/data",
                 "--web.listen-address=127.0.0.1:\(port)", "--web.external-url=http://127.0.0.1:\(port)/metrics/",
             ]
-            try await ProbeBench.serving(port, "/usr/bin/prometheus", options) {
+            try await ProbeFixture.serving(port, "/usr/bin/prometheus", options) {
                 let url = "http://127.0.0.1:\(port)/metrics/"
                 // Prometheus listens before it is ready, and responds with 503 until then.
                 let end = ContinuousClock.now + .seconds(300)
-                while try await Self.look("1", at: url)["value"] == nil, ContinuousClock.now < end {
+                while try await Self.healthCheck("1", at: url)["value"] == nil, ContinuousClock.now < end {
                     try await Task.sleep(for: .milliseconds(20))
                 }
-                let scalar = try await Self.look("1.5 + 1", at: url)
+                let scalar = try await Self.healthCheck("1.5 + 1", at: url)
                 #expect(scalar["answered"] == .bool(true) && scalar["value"] == .double(2.5), "\(scalar)")
                 #expect(scalar["problem"] == .string(""))
 
-                let labelled = try await Self.look(#"label_replace(vector(7), "a b&c=d", "x", "", "")"#, at: url)
+                let labelled = try await Self.healthCheck(#"label_replace(vector(7), "a b&c=d", "x", "", "")"#, at: url)
                 #expect(labelled["value"] == nil && labelled.problemText.contains("a b&c=d"), "\(labelled)")
 
-                let one = try await Self.look(#"label_replace(vector(7), "dc", "ä%+&#", "", "")"#, at: url)
+                let one = try await Self.healthCheck(#"label_replace(vector(7), "dc", "ä%+&#", "", "")"#, at: url)
                 #expect(one["value"] == .double(7), "\(one)")
                 #expect(one["values"] == .samples([Fact.Sample(labels: ["dc": "ä%+&#"], value: 7)]))
 
-                let two = try await Self.look(
+                let two = try await Self.healthCheck(
                     #"label_replace(vector(1), "n", "a", "", "") or label_replace(vector(2), "n", "b", "", "")"#,
                     at: url
                 )
@@ -58,22 +61,22 @@ import Testing
                 }
                 #expect(samples.map(\.value).sorted() == [1, 2])
 
-                let none = try await Self.look("vector(1) > 2", at: url)
+                let none = try await Self.healthCheck("vector(1) > 2", at: url)
                 #expect(none["values"] == .samples([]) && none["problem"] == .string(""), "\(none)")
                 #expect(none["value"] == .unknown("the query gives 0 series instead of one"))
 
-                let endless = try await Self.look("vector(1) / 0", at: url)
+                let endless = try await Self.healthCheck("vector(1) / 0", at: url)
                 #expect(endless["value"] == .double(.infinity), "\(endless)")
-                guard case .double(let nothing) = try await Self.look("vector(0) / 0", at: url)["value"] else {
+                guard case .double(let nothing) = try await Self.healthCheck("vector(0) / 0", at: url)["value"] else {
                     Issue.record("no number came")
                     return
                 }
                 #expect(nothing.isNaN)
 
-                let wrong = try await Self.look("sum(", at: url)
+                let wrong = try await Self.healthCheck("sum(", at: url)
                 #expect(wrong["answered"] == .bool(true) && wrong["value"] == nil, "\(wrong)")
                 #expect(wrong.problemText.hasPrefix("bad_data: "))
-                let range = try await Self.look("vector(1)[5m:1m]", at: url)
+                let range = try await Self.healthCheck("vector(1)[5m:1m]", at: url)
                 #expect(range.problemText.contains("matrix"), "\(range)")
             }
         }
@@ -98,7 +101,7 @@ import Testing
             while connection.request() != nil { connection.answer("200 OK", body: body) }
         }
         defer { server.stop() }
-        let facts = try await Self.look("up", at: "http://127.0.0.1:\(server.port)")
+        let facts = try await Self.healthCheck("up", at: "http://127.0.0.1:\(server.port)")
         #expect(facts["answered"] == .bool(true), "\(facts)")
         #expect(facts["value"] == nil && facts["values"] == nil)
         #expect(!facts.problemText.isEmpty && facts.problemText.count < 700)
@@ -118,7 +121,7 @@ import Testing
             }
         }
         defer { server.stop() }
-        let facts = try await Self.look(#"up{a="ä &"}"#, at: "http://127.0.0.1:\(server.port)/x/")
+        let facts = try await Self.healthCheck(#"up{a="ä &"}"#, at: "http://127.0.0.1:\(server.port)/x/")
         #expect(facts.problemText.contains("1001 series"), "\(facts)")
         #expect(facts["values"] == nil)
     }
@@ -130,21 +133,21 @@ import Testing
             for _ in 0..<40 { connection.send(Array(repeating: 0x20, count: 1 << 16)) }
         }
         defer { endless.stop() }
-        let long = try await Self.look("up", at: "http://127.0.0.1:\(endless.port)")
+        let long = try await Self.healthCheck("up", at: "http://127.0.0.1:\(endless.port)")
         #expect(long["value"] == nil && !long.problemText.isEmpty, "\(long)")
 
         let silent = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { silent.stop() }
         let url = "http://127.0.0.1:\(silent.port)"
-        let nothing = try await Self.look("up", at: url, timeout: Milliseconds(300))
+        let nothing = try await Self.healthCheck("up", at: url, timeout: Milliseconds(300))
         #expect(nothing["answered"] == nil && !nothing.problemText.isEmpty, "\(nothing)")
 
-        try await ProbeBench.withClosedPort { port in
-            let facts = try await Self.look("up", at: "http://127.0.0.1:\(port)")
+        try await ProbeFixture.withClosedPort { port in
+            let facts = try await Self.healthCheck("up", at: "http://127.0.0.1:\(port)")
             #expect(facts["answered"] == .bool(false) && facts["problem"] == .string("connection refused"), "\(facts)")
         }
         for url in ["ftp://a", "prometheus:9090", "http://a?b", "http://a#b"] {
-            let facts = try await Self.look("up", at: url)
+            let facts = try await Self.healthCheck("up", at: url)
             #expect(facts["answered"] == nil && facts.problemText.contains("must start with http://"), "\(facts)")
         }
     }

@@ -14,26 +14,26 @@ import Testing
 /// Tests local commands with receipts, which use the same shell programs as over SSH.
 @Suite struct ReceiptRunnerTests {
     /// An incarnation store on a full disk.
-    private struct FullMemory: IncarnationMemory {
+    private struct FullDiskIncarnations: IncarnationMemory {
         struct Full: Error {}
 
         func incarnation(at place: String) async throws -> String? { nil }
         func remember(_ incarnation: String, at place: String) async throws { throw Full() }
     }
 
-    private final class Place {
-        let folder = "/tmp/selfheal-adapters-\(UUID().uuidString.prefix(8))"
+    private final class HostFixture {
+        let directory = "/tmp/selfheal-adapters-\(UUID().uuidString.prefix(8))"
         let memory = FakeIncarnations()
 
         init() throws {
-            try FileManager.default.createDirectory(atPath: self.folder, withIntermediateDirectories: true)
+            try FileManager.default.createDirectory(atPath: self.directory, withIntermediateDirectories: true)
         }
 
         deinit {
-            try? FileManager.default.removeItem(atPath: self.folder)
+            try? FileManager.default.removeItem(atPath: self.directory)
         }
 
-        var receipts: String { "\(self.folder)/effects" }
+        var receipts: String { "\(self.directory)/effects" }
 
         /// Returns a new engine that replaces its predecessors.
         func engine(term: UInt64 = 1, memory: (any IncarnationMemory)? = nil) throws -> ReceiptCommandRunner {
@@ -41,7 +41,7 @@ import Testing
                 client: try SSHClient(),
                 term: Term(term),
                 family: "test",
-                localFolder: self.receipts,
+                localDirectory: self.receipts,
                 memory: memory ?? self.memory
             )
         }
@@ -52,24 +52,24 @@ import Testing
             then: String = "true",
             repeating: RepeatPolicy = .guarded,
             timeout: Milliseconds = .seconds(60),
-            askedAt: Instant = SystemWallClock().now
+            requestedAt: Instant = SystemWallClock().now
         ) -> Action {
             Action(
                 effect: effect,
                 step: "step",
                 target: nil,
                 attempt: 1,
-                command: .arguments(["sh", "-c", "echo done >>'\(self.folder)/ledger'; \(then)"]),
+                command: .arguments(["sh", "-c", "echo done >>'\(self.directory)/ledger'; \(then)"]),
                 summary: "count",
                 effectClass: .changes,
                 repeating: repeating,
                 timeout: timeout,
-                askedAt: askedAt
+                requestedAt: requestedAt
             )
         }
 
         var count: Int {
-            let text = (try? String(contentsOfFile: "\(self.folder)/ledger", encoding: .utf8)) ?? ""
+            let text = (try? String(contentsOfFile: "\(self.directory)/ledger", encoding: .utf8)) ?? ""
             return text.split(separator: "\n").count
         }
 
@@ -88,7 +88,7 @@ import Testing
     }
 
     @Test func `a command runs once, and the next engine can query its result`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let first = try await place.engine().run(place.act(then: "exit 3"), on: nil) { _ in }
         #expect(first.ending == .exited(status: 3))
         let asked = try await place.engine(term: 2).inquire(place.act(then: "exit 3"), on: nil)
@@ -97,7 +97,7 @@ import Testing
     }
 
     @Test func `a command that never started is sealed and can no longer start`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         _ = try await place.engine().run(place.act("run.other.here.1.0"), on: nil) { _ in }
         guard case .notSent = try await place.engine(term: 2).inquire(place.act(), on: nil).ending else {
             Issue.record("it was never sent")
@@ -112,7 +112,7 @@ import Testing
     }
 
     @Test func `an inquiry on a host that never ran a command reports not sent`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let report = try await place.engine().inquire(place.act(), on: nil)
         #expect(report.ending == .notSent(reason: "no command was ever started there"))
         #expect(!FileManager.default.fileExists(atPath: place.receipts))
@@ -120,7 +120,7 @@ import Testing
 
     // A host whose receipts were wiped and recreated is not mistaken for one on which nothing ran.
     @Test func `deleted or recreated receipts leave the command in doubt`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         _ = try await place.engine().run(place.act(), on: nil) { _ in }
         try FileManager.default.removeItem(atPath: place.receipts)
         guard case .inDoubt = try await place.engine(term: 2).inquire(place.act(), on: nil).ending else {
@@ -140,7 +140,7 @@ import Testing
     @Test func `a superseded engine sends nothing, and does not report unknown as not sent`()
         async throws
     {
-        let place = try Place()
+        let place = try HostFixture()
         _ = try await place.engine(term: 5).run(place.act("run.other.here.1.0"), on: nil) { _ in }
         let late = try await place.engine(term: 4).run(place.act(), on: nil) { _ in }
         guard case .notSent(let reason) = late.ending else {
@@ -157,8 +157,8 @@ import Testing
     }
 
     @Test func `nothing starts if the receipt store's incarnation cannot be persisted`() async throws {
-        let place = try Place()
-        let report = try await place.engine(memory: FullMemory()).run(place.act(), on: nil) { _ in }
+        let place = try HostFixture()
+        let report = try await place.engine(memory: FullDiskIncarnations()).run(place.act(), on: nil) { _ in }
         guard case .notSent = report.ending else {
             Issue.record("\(report)")
             return
@@ -167,7 +167,7 @@ import Testing
     }
 
     @Test func `a stop ends the command and is reported, even if it arrives before the start`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let runner = try place.engine()
         let act = place.act(then: "while :; do sleep 1; done")
         async let report = runner.run(act, on: nil) { _ in }
@@ -184,14 +184,14 @@ import Testing
     }
 
     @Test func `a command that times out is killed and reported as timed out`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let act = place.act(then: "while :; do sleep 1; done", timeout: .seconds(4))
         let report = try await place.engine().run(act, on: nil) { _ in }
         #expect(report.ending == .timedOut)
     }
 
     @Test func `output is streamed while the command runs, including the last line`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let runner = try place.engine()
         let act = place.act(then: "echo waiting; while :; do sleep 1; done")
         let (lines, show) = AsyncStream.makeStream(of: String.self)
@@ -212,7 +212,7 @@ import Testing
     }
 
     @Test func `a command without a receipt is killed on timeout, and is in doubt after a crash`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let act = place.act(then: "sleep 30", repeating: .never, timeout: Milliseconds(300))
         let late = try await place.engine().run(act, on: nil) { _ in }
         // Its local session was killed, and no process remains.
@@ -231,7 +231,7 @@ import Testing
     // A run that starts after the receipts were wiped must not make an earlier run interpret "no receipt" as "never
     // ran".
     @Test func `one run's view of a host's receipts does not affect another run`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let first = FakeIncarnations()
         let second = FakeIncarnations()
         _ = try await place.engine(memory: first).run(place.act(), on: nil) { _ in }
@@ -249,7 +249,7 @@ import Testing
     }
 
     @Test func `a run sends nothing more to a host whose receipts another run recreated`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         _ = try await place.engine().run(place.act(), on: nil) { _ in }
         try FileManager.default.removeItem(atPath: place.receipts)
         _ = try await place.engine(term: 2, memory: FakeIncarnations()).run(place.act("run2.step.here.1.0"), on: nil) {
@@ -265,7 +265,7 @@ import Testing
     }
 
     @Test func `a command is known not to be running after a host reboot`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let act = place.act(then: "while :; do sleep 1; done")
         let runner = try place.engine()
         async let report = runner.run(act, on: nil) { _ in }
@@ -274,12 +274,12 @@ import Testing
         await runner.stop(act.effect)
         #expect(hasBegun)
         _ = await report
-        let folder = "\(place.receipts)/\(act.effect.text)"
-        let claim = try String(contentsOfFile: "\(folder)/claim", encoding: .utf8)
+        let directory = "\(place.receipts)/\(act.effect.text)"
+        let claim = try String(contentsOfFile: "\(directory)/claim", encoding: .utf8)
         var words = claim.split(separator: " ").map(String.init)
         words[3] = "00000000-0000-0000-0000-000000000000"
-        try Data(words.joined(separator: " ").utf8).write(to: URL(fileURLWithPath: "\(folder)/claim"))
-        try FileManager.default.removeItem(atPath: "\(folder)/status")
+        try Data(words.joined(separator: " ").utf8).write(to: URL(fileURLWithPath: "\(directory)/claim"))
+        try FileManager.default.removeItem(atPath: "\(directory)/status")
         let asked = try await place.engine(term: 2).inquire(act, on: nil)
         guard case .inDoubt(_, mayStillRun: false) = asked.ending else {
             Issue.record("\(asked)")
@@ -290,7 +290,7 @@ import Testing
     // MARK: Stopping
 
     @Test func `a stop is retried until the command is gone, also by the next engine`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let act = place.act(then: "trap '' TERM; while :; do sleep 1; done")
         let first = try place.engine()
         let lost = Task { await first.run(act, on: nil) { _ in } }
@@ -306,7 +306,7 @@ import Testing
     }
 
     @Test func `a stop that the host refuses leaves the command in doubt`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let act = place.act(then: "while :; do sleep 1; done")
         let old = try place.engine()
         async let report = old.run(act, on: nil) { _ in }
@@ -328,7 +328,7 @@ import Testing
 
     @Test(arguments: [RepeatPolicy.guarded, .never])
     func `output is truncated to the action's share and marked as truncated`(policy: RepeatPolicy) async throws {
-        let place = try Place()
+        let place = try HostFixture()
         var act = place.act(
             then: "i=0; while [ $i -lt 3000 ]; do echo \"line $i äöü\"; i=$((i+1)); done; echo last >&2",
             repeating: policy
@@ -348,7 +348,7 @@ import Testing
     }
 
     @Test func `the output of a command with secrets is not kept on the host`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         var act = place.act(then: "echo planted; echo planted >&2; exit 3")
         act.holdsSecrets = true
         let report = try await place.engine().run(act, on: nil) { _ in }
@@ -364,9 +364,9 @@ import Testing
 
     @Test(arguments: [RepeatPolicy.guarded, .never])
     func `the timeout holds even if a detached process keeps the pipe open`(policy: RepeatPolicy) async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let act = place.act(
-            then: "setsid sh -c 'echo $$ >\(place.folder)/holder; exec sleep 60' & wait",
+            then: "setsid sh -c 'echo $$ >\(place.directory)/holder; exec sleep 60' & wait",
             repeating: policy,
             timeout: .seconds(1)
         )
@@ -374,14 +374,14 @@ import Testing
         let report = try await place.engine().run(act, on: nil) { _ in }
         #expect(ContinuousClock.now - begun < .seconds(40))
         #expect(report.ending == .timedOut)
-        let holder = try String(contentsOfFile: "\(place.folder)/holder", encoding: .utf8)
+        let holder = try String(contentsOfFile: "\(place.directory)/holder", encoding: .utf8)
         if let process = pid_t(holder.trimmingCharacters(in: .whitespacesAndNewlines)) {
             kill(process, SIGKILL)
         }
     }
 
     @Test func `a local command without a receipt is stopped with all its children`() async throws {
-        let place = try Place()
+        let place = try HostFixture()
         let runner = try place.engine()
         let act = place.act(then: "sh -c 'trap \"\" TERM; while :; do sleep 1; done' & wait", repeating: .never)
         async let report = runner.run(act, on: nil) { _ in }

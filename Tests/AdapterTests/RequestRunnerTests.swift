@@ -37,7 +37,7 @@ import Testing
             effectClass: effect,
             repeating: repeating,
             timeout: timeout,
-            askedAt: SystemWallClock().now
+            requestedAt: SystemWallClock().now
         )
     }
 

@@ -51,7 +51,7 @@ import Testing
                 client: try SSHClient(),
                 term: Term(1),
                 family: "test",
-                localFolder: self.home.path + "/local",
+                localDirectory: self.home.path + "/local",
                 memory: self.memory
             )
         }
@@ -67,7 +67,7 @@ import Testing
                 effectClass: .changes,
                 repeating: repeating,
                 timeout: timeout,
-                askedAt: SystemWallClock().now
+                requestedAt: SystemWallClock().now
             )
         }
 
@@ -76,7 +76,7 @@ import Testing
         }
 
         func probe(_ words: [String], timeout: Milliseconds = .seconds(60)) async throws -> [String: Fact] {
-            try await ProbeBench.look(.ssh(words), at: self.node, timeout: timeout)
+            try await ProbeFixture.healthCheck(.ssh(words), at: self.node, timeout: timeout)
         }
 
         func doctor() async throws -> String {
@@ -163,7 +163,7 @@ import Testing
         let host = try Host()
         // A file in the way stops root, too.
         try host.write("data", "")
-        host.node.dataFolder = host.home.path + "/data"
+        host.node.dataDir = host.home.path + "/data"
         #expect(try await host.doctor().contains("cannot read \(host.home.path)/data"))
     }
 

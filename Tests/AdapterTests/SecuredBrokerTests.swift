@@ -104,7 +104,7 @@ import Testing
         listen(*wish["places"][0])
         """#
 
-    private struct Wish: Encodable {
+    private struct BrokerOptions: Encodable {
         var places: [[UInt16]] = []
         var mechanism = ""
         var user = "selfheal"
@@ -118,8 +118,8 @@ import Testing
     }
 
     /// Starts two brokers behind proxies, and probes both once.
-    private static func look(
-        _ wish: Wish,
+    private static func healthCheck(
+        _ wish: BrokerOptions,
         _ access: RunPlan.KafkaAccess,
         sasl: ClosedRange<Int16> = 0...2
     ) async throws -> [[String: Fact]] {
@@ -142,7 +142,7 @@ import Testing
         }
         let words = ["-c", Self.door, String(decoding: try JSONEncoder().encode(wish), as: UTF8.self)]
         var facts: [[String: Fact]] = []
-        try await ProbeBench.serving(wish.places[1][0], "/usr/bin/python3", words) {
+        try await ProbeFixture.serving(wish.places[1][0], "/usr/bin/python3", words) {
             let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
             let runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer)
             let order = ProbeRequest(
@@ -162,8 +162,8 @@ import Testing
         _ password: String,
         _ work: (_ source: SecretSource) async throws -> Void
     ) async throws {
-        try await ProbeBench.inFolder { folder in
-            let path = "\(folder)/password"
+        try await ProbeFixture.inDirectory { directory in
+            let path = "\(directory)/password"
             let options: [FileAttributeKey: Any] = [.posixPermissions: 0o600]
             let isMade = FileManager.default.createFile(
                 atPath: path,
@@ -182,11 +182,11 @@ import Testing
         mechanism: RunPlan.KafkaAccess.Login.Mechanism,
         version: Int16
     ) async throws {
-        var wish = Wish()
+        var wish = BrokerOptions()
         wish.mechanism = mechanism.rawValue
         try await Self.withPassword(wish.password) { source in
             let login = RunPlan.KafkaAccess.Login(mechanism, user: wish.user, password: source)
-            for facts in try await Self.look(wish, .init(login: login), sasl: 0...version) {
+            for facts in try await Self.healthCheck(wish, .init(login: login), sasl: 0...version) {
                 #expect(facts["serving"] == .bool(true) && facts["under_replicated"] == .int(1), "\(facts)")
                 #expect(facts["problem"] == .string(""))
             }
@@ -194,20 +194,20 @@ import Testing
     }
 
     @Test func `brokers are probed over TLS only if their certificate is trusted`() async throws {
-        try await ProbeBench.inFolder { folder in
-            let certificate = try MailSink.Certificate(in: folder)
-            var wish = Wish()
+        try await ProbeFixture.inDirectory { directory in
+            let certificate = try MailSink.Certificate(in: directory)
+            var wish = BrokerOptions()
             (wish.certificate, wish.key) = (certificate.certificate, certificate.key)
             let trusting = RunPlan.KafkaAccess(encryption: .init(authorities: certificate.certificate))
-            for facts in try await Self.look(wish, trusting) {
+            for facts in try await Self.healthCheck(wish, trusting) {
                 #expect(facts["serving"] == .bool(true) && facts["under_replicated"] == .int(1), "\(facts)")
             }
-            for facts in try await Self.look(wish, .init(encryption: .init())) {
+            for facts in try await Self.healthCheck(wish, .init(encryption: .init())) {
                 #expect(facts["answered"] == nil && facts["serving"] == nil, "\(facts)")
                 #expect(facts.problemText.contains("failed certificate verification"), "\(facts)")
             }
             // A plain-text probe reports that the broker expects TLS.
-            for facts in try await Self.look(wish, .init()) {
+            for facts in try await Self.healthCheck(wish, .init()) {
                 #expect(facts["serving"] == nil && facts.problemText.contains("TLS"), "\(facts)")
             }
             // A broker that requires a client certificate.
@@ -215,19 +215,19 @@ import Testing
             var known = trusting
             known.encryption?.certificate = certificate.certificate
             known.encryption?.key = certificate.key
-            for facts in try await Self.look(wish, known) {
+            for facts in try await Self.healthCheck(wish, known) {
                 #expect(facts["serving"] == .bool(true), "\(facts)")
             }
-            for facts in try await Self.look(wish, trusting) {
+            for facts in try await Self.healthCheck(wish, trusting) {
                 #expect(facts["serving"] == nil && !facts.problemText.isEmpty, "\(facts)")
             }
         }
     }
 
     @Test func `TLS and SASL work together`() async throws {
-        try await ProbeBench.inFolder { folder in
-            let certificate = try MailSink.Certificate(in: folder)
-            var wish = Wish()
+        try await ProbeFixture.inDirectory { directory in
+            let certificate = try MailSink.Certificate(in: directory)
+            var wish = BrokerOptions()
             (wish.certificate, wish.key) = (certificate.certificate, certificate.key)
             wish.mechanism = "SCRAM-SHA-512"
             try await Self.withPassword(wish.password) { source in
@@ -236,7 +236,7 @@ import Testing
                     encryption: .init(authorities: certificate.certificate),
                     login: login
                 )
-                for facts in try await Self.look(wish, access) {
+                for facts in try await Self.healthCheck(wish, access) {
                     #expect(facts["serving"] == .bool(true), "\(facts)")
                 }
             }
@@ -245,13 +245,13 @@ import Testing
 
     // A rejected login yields no facts about the cluster, and a broker that does not know the password is not trusted.
     @Test func `a wrong password, wrong mechanism, few iterations and a forged broker are reported`() async throws {
-        var wish = Wish()
+        var wish = BrokerOptions()
         wish.mechanism = "SCRAM-SHA-256"
-        func problem(_ wish: Wish, _ mechanism: RunPlan.KafkaAccess.Login.Mechanism) async throws -> String {
+        func problem(_ wish: BrokerOptions, _ mechanism: RunPlan.KafkaAccess.Login.Mechanism) async throws -> String {
             var text = ""
             try await Self.withPassword("other") { source in
                 let login = RunPlan.KafkaAccess.Login(mechanism, user: wish.user, password: source)
-                let facts = try #require(try await Self.look(wish, .init(login: login)).first)
+                let facts = try #require(try await Self.healthCheck(wish, .init(login: login)).first)
                 #expect(facts["serving"] == nil && facts["cluster_id"] == nil, "\(facts)")
                 text = facts.problemText
             }
@@ -268,7 +268,7 @@ import Testing
         let cheap = try await problem(wish, .scramSHA256)
         #expect(cheap.contains("invalid or unsafe"), "\(cheap)")
         let login = RunPlan.KafkaAccess.Login(.plain, user: "a", password: .variable("NOBODY_HAS_SET_THIS"))
-        let missing = try #require(try await Self.look(Wish(), .init(login: login)).first)
+        let missing = try #require(try await Self.healthCheck(BrokerOptions(), .init(login: login)).first)
         #expect(missing.problemText.contains("NOBODY_HAS_SET_THIS"), "\(missing)")
     }
 }

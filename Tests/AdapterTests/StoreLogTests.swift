@@ -15,8 +15,8 @@ import Testing
     private static let run: RunID = "20261121-034210-test"
 
     private static func withStore(_ body: (SQLiteStore) async throws -> Void) async throws {
-        let folder = "/tmp/selfheal-store-log-\(getpid())-\(UInt32.random(in: 0 ... .max))"
-        let store = try SQLiteStore.open(folder: folder, mode: .engine)
+        let directory = "/tmp/selfheal-store-log-\(getpid())-\(UInt32.random(in: 0 ... .max))"
+        let store = try SQLiteStore.open(directory: directory, mode: .engine)
         try await store.createRun(
             RunRow(
                 summary: RunSummary(
@@ -43,9 +43,9 @@ import Testing
         }
         await store.close()
         for file in ["selfheal.db", "selfheal.db-wal", "selfheal.db-shm", "engine.lock"] {
-            unlink("\(folder)/\(file)")
+            unlink("\(directory)/\(file)")
         }
-        rmdir(folder)
+        rmdir(directory)
         try result.get()
     }
 

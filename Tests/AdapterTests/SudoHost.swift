@@ -10,7 +10,7 @@ import TestSupport
 final class SudoHost: @unchecked Sendable {
     static let isPossible = getuid() == 0 && FileManager.default.isExecutableFile(atPath: "/usr/bin/sudo")
 
-    let folder: URL
+    let directory: URL
     let port: UInt16
     let login: String
     /// A user that the login user may become.
@@ -25,14 +25,14 @@ final class SudoHost: @unchecked Sendable {
 
     init() async throws {
         let mark = UUID().uuidString.prefix(8).lowercased()
-        self.folder = URL(filePath: "/tmp/selfheal-sudo-\(mark)")
+        self.directory = URL(filePath: "/tmp/selfheal-sudo-\(mark)")
         (self.login, self.service, self.forbidden) = ("shl\(mark)", "shs\(mark)", "shf\(mark)")
         self.port = UInt16.random(in: 20_000..<32_000)
-        try FileManager.default.createDirectory(at: self.folder, withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(at: self.directory, withIntermediateDirectories: true)
         for user in [self.login, self.service, self.forbidden] {
             // Like real service accounts, this one has no login shell.
             let shell = user == self.login ? "/bin/sh" : "/usr/sbin/nologin"
-            let home = self.folder.appending(path: user).path
+            let home = self.directory.appending(path: user).path
             try Self.run(["/usr/sbin/useradd", "-m", "-d", home, "-s", shell, "-p", "*", user])
         }
         let rule = "\(self.login) ALL=(\(self.service)) NOPASSWD: ALL\n"
@@ -65,12 +65,12 @@ final class SudoHost: @unchecked Sendable {
             try? Self.run(["/usr/sbin/userdel", "-f", user])
         }
         try? FileManager.default.removeItem(atPath: self.ruleFile)
-        try? FileManager.default.removeItem(at: self.folder)
+        try? FileManager.default.removeItem(at: self.directory)
     }
 
     private var ruleFile: String { "/etc/sudoers.d/\(self.login)" }
 
-    func file(_ name: String) -> String { self.folder.appending(path: name).path }
+    func file(_ name: String) -> String { self.directory.appending(path: name).path }
 
     func text(_ name: String) throws -> String { try String(contentsOfFile: self.file(name), encoding: .utf8) }
 

@@ -34,7 +34,7 @@ import Testing
     }
 
     private final class Place {
-        let folder: String
+        let directory: String
         let home: String
         let store: SQLiteStore
         let calendar = Calendar()
@@ -43,10 +43,10 @@ import Testing
         private let server: TestServer?
 
         init(overSSH: Bool) throws {
-            self.folder = "/tmp/selfheal-sweep-\(UUID().uuidString.prefix(8))"
-            self.home = "\(self.folder)/home"
+            self.directory = "/tmp/selfheal-sweep-\(UUID().uuidString.prefix(8))"
+            self.home = "\(self.directory)/home"
             try FileManager.default.createDirectory(atPath: self.home, withIntermediateDirectories: true)
-            self.store = try SQLiteStore.open(folder: "\(self.folder)/store", mode: .engine)
+            self.store = try SQLiteStore.open(directory: "\(self.directory)/store", mode: .engine)
             guard overSSH else {
                 self.node = nil
                 self.server = nil
@@ -66,7 +66,7 @@ import Testing
         }
 
         deinit {
-            try? FileManager.default.removeItem(atPath: self.folder)
+            try? FileManager.default.removeItem(atPath: self.directory)
         }
 
         /// Returns the engine for one run.
@@ -76,7 +76,7 @@ import Testing
                 client: try SSHClient(),
                 term: Term(term),
                 family: "sweeping",
-                localFolder: "\(self.home)/.selfheal/effects/sweeping",
+                localDirectory: "\(self.home)/.selfheal/effects/sweeping",
                 memory: StoredIncarnations(store: self.store, run: run),
                 now: { calendar.now }
             )
@@ -88,12 +88,12 @@ import Testing
                 step: "step",
                 target: self.node?.name,
                 attempt: 1,
-                command: .arguments(["sh", "-c", "echo done >>'\(self.folder)/ledger'"]),
+                command: .arguments(["sh", "-c", "echo done >>'\(self.directory)/ledger'"]),
                 summary: "count",
                 effectClass: .changes,
                 repeating: .guarded,
                 timeout: .seconds(120),
-                askedAt: self.calendar.now
+                requestedAt: self.calendar.now
             )
         }
 
@@ -108,12 +108,12 @@ import Testing
                 title: "r",
                 planDigest: "",
                 requestedBy: "me",
-                createdAt: act.askedAt.milliseconds,
+                createdAt: act.requestedAt.milliseconds,
                 parameters: "{}",
                 locks: [],
                 state: "running",
                 outcome: nil,
-                updatedAt: act.askedAt.milliseconds
+                updatedAt: act.requestedAt.milliseconds
             )
             try await self.store.createRun(RunRow(summary: summary, plan: [], source: ""))
             if ends {
@@ -121,7 +121,7 @@ import Testing
                     run: run.text,
                     state: "ended",
                     outcome: "succeeded",
-                    updatedAt: act.askedAt.milliseconds
+                    updatedAt: act.requestedAt.milliseconds
                 )
                 try await self.store.append([], runUpdate: update)
             }
@@ -148,7 +148,7 @@ import Testing
         }
 
         var count: Int {
-            let text = (try? String(contentsOfFile: "\(self.folder)/ledger", encoding: .utf8)) ?? ""
+            let text = (try? String(contentsOfFile: "\(self.directory)/ledger", encoding: .utf8)) ?? ""
             return text.split(separator: "\n").count
         }
     }
@@ -222,13 +222,13 @@ import Testing
         let place = try Place(overSSH: false)
         let known = try await place.run("20260101-known")
         _ = await place.sweep(known.runner)
-        let stranger = place.act("20260101-stranger")
+        let unexpected = place.act("20260101-stranger")
         try #require(
-            await place.engine("20260101-stranger").run(stranger, on: nil) { _ in }.ending == .exited(status: 0)
+            await place.engine("20260101-stranger").run(unexpected, on: nil) { _ in }.ending == .exited(status: 0)
         )
         place.calendar.wait(days: 8)
         try place.age(known.act, days: 8)
-        try place.age(stranger, days: 8)
+        try place.age(unexpected, days: 8)
         #expect(await place.sweep(known.runner) == 1)
         #expect(place.kept == ["20260101-stranger"])
         await place.store.close()

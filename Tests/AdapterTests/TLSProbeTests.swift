@@ -23,8 +23,8 @@ import Testing
         days: String = "40",
         _ work: (_ port: UInt16, _ certificate: String) async throws -> Void
     ) async throws {
-        try await ProbeBench.inFolder { folder in
-            let (certificate, key) = ("\(folder)/certificate.pem", "\(folder)/key.pem")
+        try await ProbeFixture.inDirectory { directory in
+            let (certificate, key) = ("\(directory)/certificate.pem", "\(directory)/key.pem")
             let status = try runProgram(
                 "/usr/bin/openssl",
                 [
@@ -36,7 +36,7 @@ import Testing
             )
             try #require(status == 0)
             let port = try TestServer.freePort()
-            try await ProbeBench.serving(
+            try await ProbeFixture.serving(
                 port,
                 "/usr/bin/openssl",
                 ["s_server", "-accept", "127.0.0.1:\(port)", "-cert", certificate, "-key", key, "-quiet"] + options
@@ -48,7 +48,7 @@ import Testing
 
     @Test func `a trusted certificate is reported with its expiry and names`() async throws {
         try await Self.serving { port, certificate in
-            let facts = try await ProbeBench.look(Self.question(port), trusting: certificate)
+            let facts = try await ProbeFixture.healthCheck(Self.question(port), trusting: certificate)
             #expect(facts["answered"] == .bool(true), "\(facts)")
             #expect(facts["trusted"] == .bool(true))
             #expect(facts["problem"] == .string(""))
@@ -68,27 +68,33 @@ import Testing
 
     @Test func `an untrusted certificate is reported with its subject`() async throws {
         try await Self.serving { port, certificate in
-            let stranger = try await ProbeBench.look(Self.question(port))
-            #expect(stranger["answered"] == .bool(true), "\(stranger)")
-            #expect(stranger["trusted"] == .bool(false))
-            #expect(stranger["days_left"] == .int(39))
-            #expect(stranger.problemText.contains("self-signed"))
+            let unexpected = try await ProbeFixture.healthCheck(Self.question(port))
+            #expect(unexpected["answered"] == .bool(true), "\(unexpected)")
+            #expect(unexpected["trusted"] == .bool(false))
+            #expect(unexpected["days_left"] == .int(39))
+            #expect(unexpected.problemText.contains("self-signed"))
 
-            let other = try await ProbeBench.look(Self.question(port, name: "other.example"), trusting: certificate)
+            let other = try await ProbeFixture.healthCheck(
+                Self.question(port, name: "other.example"),
+                trusting: certificate
+            )
             #expect(other["trusted"] == .bool(false) && other["days_left"] == .int(39), "\(other)")
             #expect(other.problemText.contains("other.example"))
 
-            let named = try await ProbeBench.look(Self.question(port, name: "a.kafka.example"), trusting: certificate)
+            let named = try await ProbeFixture.healthCheck(
+                Self.question(port, name: "a.kafka.example"),
+                trusting: certificate
+            )
             #expect(named["trusted"] == .bool(true), "\(named)")
         }
     }
 
     @Test func `an older TLS version is reported, and a named port uses the node's host`() async throws {
         try await Self.serving(["-tls1_2"]) { port, certificate in
-            var node = ProbeBench.node()
+            var node = ProbeFixture.node()
             node.ports["secure"] = Int(port)
             let question = ProbeRequest.Question.generic(ProbeCall(.tls, ["port": "secure"]))
-            let facts = try await ProbeBench.look(question, at: node, trusting: certificate)
+            let facts = try await ProbeFixture.healthCheck(question, at: node, trusting: certificate)
             #expect(facts["trusted"] == .bool(true) && facts["protocol"] == .string("TLSv1.2"), "\(facts)")
         }
     }
@@ -96,7 +102,7 @@ import Testing
     @Test func `an aborted handshake counts as answered, with no other facts`() async throws {
         // The two sides have no protocol version in common.
         try await Self.serving(["-tls1_1", "-cipher", "ALL:@SECLEVEL=0"]) { port, certificate in
-            let facts = try await ProbeBench.look(Self.question(port), trusting: certificate)
+            let facts = try await ProbeFixture.healthCheck(Self.question(port), trusting: certificate)
             #expect(facts["answered"] == .bool(true), "\(facts)")
             #expect(facts["trusted"] == nil && facts["days_left"] == nil)
             #expect(facts.problemText.contains("alert"))
@@ -110,24 +116,24 @@ import Testing
             connection.waitUntilClosed()
         }
         defer { plain.stop() }
-        let facts = try await ProbeBench.look(Self.question(plain.port))
+        let facts = try await ProbeFixture.healthCheck(Self.question(plain.port))
         #expect(facts["answered"] == .bool(false), "\(facts)")
         #expect(facts.problemText.contains("not TLS"))
 
         let rude = try ScriptedServer { connection, _ in _ = connection.bytes(5) }
         defer { rude.stop() }
-        let nothing = try await ProbeBench.look(Self.question(rude.port))
+        let nothing = try await ProbeFixture.healthCheck(Self.question(rude.port))
         #expect(nothing["answered"] == nil && !nothing.problemText.isEmpty, "\(nothing)")
     }
 
     @Test func `a timeout is unknown, and a refused connection is definite`() async throws {
         let silent = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { silent.stop() }
-        let nothing = try await ProbeBench.look(Self.question(silent.port), timeout: Milliseconds(300))
+        let nothing = try await ProbeFixture.healthCheck(Self.question(silent.port), timeout: Milliseconds(300))
         #expect(nothing["answered"] == nil && !nothing.problemText.isEmpty, "\(nothing)")
 
-        try await ProbeBench.withClosedPort { port in
-            let facts = try await ProbeBench.look(Self.question(port))
+        try await ProbeFixture.withClosedPort { port in
+            let facts = try await ProbeFixture.healthCheck(Self.question(port))
             #expect(facts["answered"] == .bool(false), "\(facts)")
             #expect(facts["problem"] == .string("connection refused"))
         }
@@ -135,7 +141,7 @@ import Testing
 
     @Test(arguments: ["", "127.0.0.1", "127.0.0.1:0", "a b:1", "a/b:1", "2001:db8::1:443", "a:+1", "user@a:1"])
     func `an invalid address is not probed`(address: String) async throws {
-        let facts = try await ProbeBench.look(.generic(ProbeCall(.tls, ["address": address])))
+        let facts = try await ProbeFixture.healthCheck(.generic(ProbeCall(.tls, ["address": address])))
         #expect(facts["answered"] == nil && facts.problemText.contains("not a host and port"), "\(facts)")
     }
 

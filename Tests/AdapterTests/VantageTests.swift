@@ -18,7 +18,7 @@ import Testing
     @Test func `a node that accepts connections but does not respond stays unknown`() async throws {
         let silent = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { silent.stop() }
-        var node = ProbeBench.node()
+        var node = ProbeFixture.node()
         node.ports["http"] = Int(silent.port)
         let question = HTTPProbeSpec(url: nil, port: "http", path: nil)
         node.monitors = [NodeMonitor(probe: .http(question), timeout: Milliseconds(300))]
@@ -26,7 +26,7 @@ import Testing
         inventory.vantage = ["nobody"]
         let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
         let runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer)
-        let facts = await runner.look(at: node.name, by: "", in: inventory).facts
+        let facts = await runner.healthCheck(at: node.name, by: "", in: inventory).facts
         await transfer.shutdown()
         await client.shutDown()
         await prober.shutdown()

@@ -56,21 +56,21 @@ import Testing
     }
 
     private static func run(_ script: RemoteScript, through shell: String) throws -> [UInt8] {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-words-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
+        let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-words-\(UUID().uuidString)")
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: directory) }
         // The shell under test is both the login shell and the one that reads the program.
         let words = shell.split(separator: " ").map(String.init)
-        let link = folder.appending(path: "sh")
+        let link = directory.appending(path: "sh")
         let program = try #require(
             ["/bin", "/usr/bin"].map { "\($0)/\(words[0])" }.first { FileManager.default.isExecutableFile(atPath: $0) }
         )
         try FileManager.default.createSymbolicLink(atPath: link.path, withDestinationPath: program)
-        let input = folder.appending(path: "in")
-        let output = folder.appending(path: "out")
+        let input = directory.appending(path: "in")
+        let output = directory.appending(path: "out")
         try Data(script.standardInput).write(to: input)
         let line =
-            "PATH=\(folder.path):/usr/bin:/bin; export PATH; \(script.commandLine) <\(input.path) >\(output.path) 2>/dev/null"
+            "PATH=\(directory.path):/usr/bin:/bin; export PATH; \(script.commandLine) <\(input.path) >\(output.path) 2>/dev/null"
         let status = system(line)
         #expect(status == 0)
         return Array(try Data(contentsOf: output))

@@ -71,8 +71,8 @@ import Testing
     }
 
     @Test(arguments: ["", "/", "..", "a/../b", "~/x", "-x"])
-    func `unsafe receipt directories are refused`(folder: String) {
-        #expect(throws: ReceiptError.self) { try ReceiptStore(folder: folder) }
+    func `unsafe receipt directories are refused`(directory: String) {
+        #expect(throws: ReceiptError.self) { try ReceiptStore(directory: directory) }
     }
 
     @Test(arguments: ["", "short", "with space 0123456", "0123456789abcde\n"])

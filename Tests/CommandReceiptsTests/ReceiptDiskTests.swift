@@ -23,7 +23,7 @@ import Testing
     func `a disk with room for only part of a receipt refuses the command without doubt`() throws {
         let host = try TargetHost()
         let volume = try Volume(host)
-        let wrapper = try host.wrapper(store: ReceiptStore(folder: volume.path + "/effects"))
+        let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
         #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
         let pages = volume.path + "/two-pages"
         try Data(count: 8_192).write(to: URL(fileURLWithPath: pages))
@@ -43,7 +43,7 @@ import Testing
         let host = try TargetHost(shell)
         let volume = try Volume(host)
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
-        let store = try ReceiptStore(folder: volume.path + "/effects")
+        let store = try ReceiptStore(directory: volume.path + "/effects")
         let wrapper = try host.wrapper(store: store)
         #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
 
@@ -71,7 +71,7 @@ import Testing
     func `on a read-only disk nothing starts`() throws {
         let host = try TargetHost()
         let volume = try Volume(host)
-        let wrapper = try host.wrapper(store: ReceiptStore(folder: volume.path + "/effects"))
+        let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
         #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
         try volume.makeReadOnly()
         guard

@@ -19,7 +19,7 @@ import Testing
         #expect(try host.start(late, old).answer == refusal)
         #expect(try host.send(old.open(), old).answer == refusal)
         #expect(try host.ask(late.id, old, sealing: true).answer == refusal)
-        #expect(try host.send(old.attach(late.id, patience: .zero), old).answer == refusal)
+        #expect(try host.send(old.attach(late.id, timeLimit: .zero), old).answer == refusal)
         #expect(try host.send(old.stop(late.id, begunAgo: .zero, grace: .zero), old).answer == refusal)
         #expect(try host.send(old.list(), old).answer == refusal)
         #expect(try host.send(old.sweep([ReceiptID("one")]), old).answer == refusal)
@@ -110,8 +110,8 @@ import Testing
             let command = try ReceiptOnceTests.ledger(host, "round-\(round)")
             let start = try host.spawn(wrapper.start(command))
             let ask = try host.spawn(wrapper.ask(command.id, begunAgo: .zero, sealing: true))
-            let (told, answered) = (start.report(wrapper).answer, ask.report(wrapper).answer)
-            if told == ReceiptOnceTests.fine {
+            let (notified, answered) = (start.report(wrapper).answer, ask.report(wrapper).answer)
+            if notified == ReceiptOnceTests.fine {
                 ran += 1
                 switch answered {
                 case .running, .done: break
@@ -168,7 +168,7 @@ import Testing
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "lost")
         _ = try host.start(command, wrapper)
-        try FileManager.default.removeItem(atPath: host.folder)
+        try FileManager.default.removeItem(atPath: host.directory)
         #expect(try host.ask(command.id, wrapper).answer == .doubt(.anotherStore(found: nil)))
         #expect(try host.start(command, wrapper).answer == .refused(.anotherStore(found: nil)))
         let fresh = try host.opened()
@@ -185,7 +185,7 @@ import Testing
         let command = try ReceiptOnceTests.ledger(host, "gone", then: "echo 1 >'\(ready)'; read x <'\(go)'")
         let front = try host.spawn(wrapper.start(command))
         _ = try ready.line()
-        try FileManager.default.removeItem(atPath: host.folder + "/gone")
+        try FileManager.default.removeItem(atPath: host.directory + "/gone")
         try go.release()
         #expect(front.report(wrapper).answer == .doubt(.receiptVanished))
     }
@@ -205,7 +205,7 @@ import Testing
         let wrapper = try host.wrapper()
         let report = try host.send(wrapper.open(), wrapper, login: login)
         #expect(report.answer == .refused(.unsupportedShell(login)))
-        #expect(!FileManager.default.fileExists(atPath: host.folder))
+        #expect(!FileManager.default.fileExists(atPath: host.directory))
     }
 
     @Test(
@@ -230,7 +230,7 @@ import Testing
 
     @Test func `local commands work with any login shell`() throws {
         let host = try TargetHost()
-        let store = try ReceiptStore(folder: host.file("own store"), access: .direct)
+        let store = try ReceiptStore(directory: host.file("own store"), access: .direct)
         let wrapper = try host.wrapper(store: store)
         #expect(try host.send(wrapper.open(), wrapper, environment: ["SHELL": "/usr/bin/fish"]).answer == .opened)
         #expect(FileManager.default.fileExists(atPath: host.file("own store/.incarnation")))

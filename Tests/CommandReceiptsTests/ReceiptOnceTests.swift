@@ -56,7 +56,7 @@ import Testing
             return
         }
         #expect(age < .seconds(60))
-        let attached = try host.spawn(restarted.attach(command.id, patience: .seconds(60)))
+        let attached = try host.spawn(restarted.attach(command.id, timeLimit: .seconds(60)))
         try go.release()
         let report = attached.report(restarted)
         #expect(report.answer == .done(ReceiptEnding(status: 5, cause: .exited)))
@@ -73,7 +73,7 @@ import Testing
         let command = try Self.ledger(host, "offsets", then: "echo 1 >'\(ready)'; read x <'\(go)'; echo after")
         let front = try host.spawn(wrapper.start(command))
         _ = try ready.line()
-        let early = try host.send(wrapper.attach(command.id, patience: .zero), wrapper)
+        let early = try host.send(wrapper.attach(command.id, timeLimit: .zero), wrapper)
         guard case .running = early.answer else {
             Issue.record("not running: \(early.answer)")
             return
@@ -82,7 +82,7 @@ import Testing
         try go.release()
         #expect(front.report(wrapper).answer == Self.fine)
         let offsets = ReceiptOutputOffsets(standardOutput: early.standardOutput.head.count)
-        let rest = try host.send(wrapper.attach(command.id, patience: .seconds(60), after: offsets), wrapper)
+        let rest = try host.send(wrapper.attach(command.id, timeLimit: .seconds(60), after: offsets), wrapper)
         #expect(rest.answer == Self.fine)
         #expect(rest.standardOutput.head == Array("after\n".utf8))
     }
@@ -104,7 +104,7 @@ import Testing
             let partial = RemoteScript(commandLine: script.commandLine, standardInput: Array(whole.prefix(cut)))
             let report = try host.send(partial, wrapper)
             #expect(report.store == nil)
-            #expect(!FileManager.default.fileExists(atPath: host.folder), "cut at \(cut) of \(whole.count)")
+            #expect(!FileManager.default.fileExists(atPath: host.directory), "cut at \(cut) of \(whole.count)")
         }
         #expect(try host.send(script, wrapper).answer == Self.fine, "the whole program works")
         #expect(host.lines("ledger") == ["cut"])
@@ -145,7 +145,7 @@ import Testing
             front.kill()
             var answer = try host.ask(command.id, wrapper, sealing: true).answer
             if case .running = answer {
-                answer = try host.send(wrapper.attach(command.id, patience: .seconds(60)), wrapper).answer
+                answer = try host.send(wrapper.attach(command.id, timeLimit: .seconds(60)), wrapper).answer
             }
             switch answer {
             // Start time depends on the machine's load, so adapt the delay to it.

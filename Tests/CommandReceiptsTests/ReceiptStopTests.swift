@@ -91,7 +91,7 @@ import Testing
         let front = try host.spawn(wrapper.start(command))
         let processes = try Self.processes(ready)
         front.kill()
-        let report = try host.send(wrapper.attach(command.id, patience: .seconds(60)), wrapper)
+        let report = try host.send(wrapper.attach(command.id, timeLimit: .seconds(60)), wrapper)
         #expect(report.answer == .done(ReceiptEnding(status: 143, cause: .timedOut)))
         #expect(report.standardOutput.head == Array("partial\n".utf8))
         #expect(!processes.contains(where: Self.lives))

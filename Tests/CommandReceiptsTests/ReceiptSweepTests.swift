@@ -18,7 +18,7 @@ import Testing
     private static let week = Duration.seconds(8 * 86_400)
 
     private func left(_ host: TargetHost) throws -> [String] {
-        try FileManager.default.contentsOfDirectory(atPath: host.folder).filter { !$0.hasPrefix(".") }.sorted()
+        try FileManager.default.contentsOfDirectory(atPath: host.directory).filter { !$0.hasPrefix(".") }.sorted()
     }
 
     @Test(arguments: HostShell.installed)
@@ -83,14 +83,14 @@ import Testing
         let host = try TargetHost()
         let wrapper = try host.opened()
         let id = try ReceiptID("gone.step.1")
-        let aged: [Duration?] = [ReceiptWrapper.provesFor, .seconds(-1), nil]
+        let aged: [Duration?] = [ReceiptWrapper.proofLifetime, .seconds(-1), nil]
         for age in aged {
             let asked = try host.send(wrapper.ask(id, begunAgo: age, sealing: true), wrapper)
             #expect(asked.answer == .doubt(.maybeSwept))
             let stopped = try host.send(wrapper.stop(id, begunAgo: age, grace: .zero), wrapper)
             #expect(stopped.answer == .doubt(.maybeSwept))
         }
-        let young = ReceiptWrapper.provesFor - .seconds(1)
+        let young = ReceiptWrapper.proofLifetime - .seconds(1)
         #expect(
             try host.send(wrapper.ask(id, begunAgo: young, sealing: false), wrapper).answer == .never(sealed: false)
         )
@@ -104,18 +104,18 @@ import Testing
         try self.age(host, first, by: Self.week)
         for number in 1..<(ReceiptWrapper.sweepBatch + 20) {
             try FileManager.default.copyItem(
-                atPath: "\(host.folder)/\(first)",
-                toPath: "\(host.folder)/r.step.\(number)"
+                atPath: "\(host.directory)/\(first)",
+                toPath: "\(host.directory)/r.step.\(number)"
             )
         }
         let sweep = try wrapper.sweep([ReceiptID("r")])
         #expect(try host.send(sweep, wrapper).answer == .swept(removed: ReceiptWrapper.sweepBatch, kept: 20))
         for number in 0..<ReceiptWrapper.sweptNames {
-            let name = "\(host.folder)/.swept/q\(100_000 + number)"
+            let name = "\(host.directory)/.swept/q\(100_000 + number)"
             #expect(FileManager.default.createFile(atPath: name, contents: nil))
         }
         #expect(try host.send(sweep, wrapper).answer == .swept(removed: 20, kept: 0))
-        let names = try FileManager.default.contentsOfDirectory(atPath: "\(host.folder)/.swept").sorted()
+        let names = try FileManager.default.contentsOfDirectory(atPath: "\(host.directory)/.swept").sorted()
         #expect(names.count == ReceiptWrapper.sweptNames)
         #expect(names.first == "q100001" && names.last == "r")
     }
@@ -127,8 +127,8 @@ import Testing
         _ = try host.start(ReceiptOnceTests.ledger(host, first.text), wrapper)
         try self.age(host, first, by: Self.week)
         for number in 101..<200 {
-            let name = "\(host.folder)/r\(number).step.0"
-            try FileManager.default.copyItem(atPath: "\(host.folder)/\(first)", toPath: name)
+            let name = "\(host.directory)/r\(number).step.0"
+            try FileManager.default.copyItem(atPath: "\(host.directory)/\(first)", toPath: name)
         }
         let runs = try (100..<(100 + ReceiptWrapper.sweepRuns)).map { try ReceiptID("r\($0)") }
         #expect(try host.send(wrapper.list(), wrapper).answer == .stored(runs: runs))
@@ -147,7 +147,10 @@ import Testing
         _ = try host.start(ReceiptOnceTests.ledger(host, lost.text), wrapper)
         try FileManager.default.removeItem(atPath: host.file(host.receipt(lost, "status")))
         try self.age(host, lost, by: Self.week)
-        try FileManager.default.createDirectory(atPath: "\(host.folder)/a.torn.1", withIntermediateDirectories: false)
+        try FileManager.default.createDirectory(
+            atPath: "\(host.directory)/a.torn.1",
+            withIntermediateDirectories: false
+        )
         #expect(try host.send(wrapper.sweep([ReceiptID("a")]), wrapper).answer == .swept(removed: 3, kept: 0))
         let late = try ReceiptOnceTests.ledger(host, sealed.text)
         #expect(try host.start(late, wrapper).answer == .refused(.sealed(because: "swept")))
@@ -178,7 +181,7 @@ import Testing
         _ = try host.start(ReceiptOnceTests.ledger(host, id.text), wrapper)
         try self.age(host, id, by: Self.week)
         // A file in place of the directory also stops root.
-        #expect(FileManager.default.createFile(atPath: "\(host.folder)/.swept", contents: nil))
+        #expect(FileManager.default.createFile(atPath: "\(host.directory)/.swept", contents: nil))
         guard case .refused(.storeUnwritable) = try host.send(wrapper.sweep([ReceiptID("run")]), wrapper).answer else {
             Issue.record("it could not say so")
             return

@@ -72,7 +72,7 @@ final class TargetHost {
         return String(decoding: list, as: UTF8.self).split(separator: "\n").map(String.init)
     }
 
-    var folder: String {
+    var directory: String {
         self.home + "/.selfheal/effects"
     }
 
@@ -123,12 +123,12 @@ final class TargetHost {
         login: String? = nil,
         environment: [String: String] = [:],
         blocked: [Int32] = []
-    ) throws -> Front {
+    ) throws -> WrapperProcess {
         let login = try login ?? #require(self.shell.path)
         var variables = ["HOME": self.home, "PATH": self.path, "SHELL": login]
         variables.merge(environment) { _, new in new }
         let arguments = self.shell == .busybox && login == self.shell.path ? ["sh", "-c"] : ["-c"]
-        return try Front(
+        return try WrapperProcess(
             executable: login,
             arguments: arguments + [script.commandLine],
             environment: variables,
@@ -170,7 +170,7 @@ final class TargetHost {
 
 final class Fifo: Sendable, CustomStringConvertible {
     /// A timeout that only a failing test reaches.
-    private static let patienceMilliseconds: Int32 = 60_000
+    private static let timeoutMilliseconds: Int32 = 60_000
 
     let description: String
     private let handle: Int32
@@ -191,7 +191,7 @@ final class Fifo: Sendable, CustomStringConvertible {
         var bytes: [UInt8] = []
         while bytes.last != UInt8(ascii: "\n") {
             var wanted = pollfd(fd: self.handle, events: Int16(POLLIN), revents: 0)
-            try #require(poll(&wanted, 1, Self.patienceMilliseconds) == 1, "nobody wrote to \(self)")
+            try #require(poll(&wanted, 1, Self.timeoutMilliseconds) == 1, "nobody wrote to \(self)")
             var byte: UInt8 = 0
             try #require(Glibc.read(self.handle, &byte, 1) == 1)
             bytes.append(byte)
@@ -206,7 +206,7 @@ final class Fifo: Sendable, CustomStringConvertible {
 }
 
 /// The process that a transport starts on the host, with its channel.
-final class Front {
+final class WrapperProcess {
     let process: pid_t
     private let output: FileHandle
     private var status: Int32??

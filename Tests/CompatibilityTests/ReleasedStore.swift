@@ -79,7 +79,7 @@ final class ReleasedStore: Sendable {
     }
 
     func withStore<Value>(_ body: (SQLiteStore) async throws -> Value) async throws -> Value {
-        let store = try SQLiteStore.open(folder: "\(self.directory)/store", mode: .engine)
+        let store = try SQLiteStore.open(directory: "\(self.directory)/store", mode: .engine)
         do {
             let value = try await body(store)
             await store.close()

@@ -21,7 +21,7 @@ import Testing
         let server = try place.startEcho()
         let idle = try Self.halfOpen(place.path)
         let honest = try ControlClient.connect(path: place.path)
-        #expect(try await honest.request([1], timeout: patience) == [1])
+        #expect(try await honest.request([1], timeout: timeLimit) == [1])
         withExtendedLifetime(idle) {}
         await server.stop()
     }
@@ -80,7 +80,7 @@ import Testing
             return .single([1])
         }
         let client = try ControlClient.connect(path: place.path)
-        async let answer: ControlError? = controlError { _ = try await client.request([1], timeout: patience) }
+        async let answer: ControlError? = controlError { _ = try await client.request([1], timeout: timeLimit) }
         for await _ in started {}
         client.close()
         for await _ in cancelled {}
@@ -97,7 +97,7 @@ import Testing
             return .single([1])
         }
         let client = try ControlClient.connect(path: place.path)
-        async let answer: ControlError? = controlError { _ = try await client.request([1], timeout: patience) }
+        async let answer: ControlError? = controlError { _ = try await client.request([1], timeout: timeLimit) }
         for await _ in started {}
         await server.stop()
         let error = await answer
@@ -128,7 +128,7 @@ import Testing
             return .single([1])
         }
         let client = try ControlClient.connect(path: place.path)
-        let request = Task { await controlError { _ = try await client.request([1], timeout: patience) } }
+        let request = Task { await controlError { _ = try await client.request([1], timeout: timeLimit) } }
         for await _ in started {}
         request.cancel()
         #expect(await request.value?.code == .cancelled)

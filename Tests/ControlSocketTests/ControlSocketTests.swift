@@ -12,7 +12,7 @@ import Testing
         let client = try ControlClient.connect(path: place.path)
         for size in [1, 3, 70_000, 256 << 10] {
             let body = [UInt8](repeating: 0x61, count: size)
-            #expect(try await client.request(body, timeout: patience) == body)
+            #expect(try await client.request(body, timeout: timeLimit) == body)
         }
         await server.stop()
     }
@@ -23,7 +23,7 @@ import Testing
             .single(Array("\(peer.uid) \(peer.gid) \(peer.pid) \(peer.userName ?? "-")".utf8))
         }
         let client = try ControlClient.connect(path: place.path)
-        let answer = try await client.request([0x7B, 0x7D], timeout: patience)
+        let answer = try await client.request([0x7B, 0x7D], timeout: timeLimit)
         #expect(String(decoding: answer, as: UTF8.self) == "\(getuid()) \(getgid()) \(getpid()) \(NSUserName())")
         await server.stop()
     }
@@ -47,9 +47,9 @@ import Testing
             return .single(request.body)
         }
         let client = try ControlClient.connect(path: place.path)
-        async let answer = client.request([0x61], timeout: patience)
+        async let answer = client.request([0x61], timeout: timeLimit)
         for await _ in begun {}
-        async let stopped: Void = server.stop(grace: patience)
+        async let stopped: Void = server.stop(grace: timeLimit)
         release.finish()
         #expect(try await answer == [0x61])
         await stopped
@@ -65,7 +65,7 @@ import Testing
             return .single(request.body)
         }
         let client = try ControlClient.connect(path: place.path)
-        async let error = controlError { _ = try await client.request([0x61], timeout: patience) }
+        async let error = controlError { _ = try await client.request([0x61], timeout: timeLimit) }
         for await _ in begun {}
         await server.stop(grace: .milliseconds(50))
         #expect(await error != nil)
@@ -85,7 +85,7 @@ import Testing
         #expect(stale?.code == .staleSocket)
         let next = try place.startEcho()
         let client = try ControlClient.connect(path: place.path)
-        #expect(try await client.request([1], timeout: patience) == [1])
+        #expect(try await client.request([1], timeout: timeLimit) == [1])
         await next.stop()
     }
 
@@ -101,7 +101,7 @@ import Testing
         let place = try TemporarySocket(inside: "/" + String(repeating: "long-", count: 40))
         let server = try place.startEcho()
         let client = try ControlClient.connect(path: place.path)
-        #expect(try await client.request([1, 2], timeout: patience) == [1, 2])
+        #expect(try await client.request([1, 2], timeout: timeLimit) == [1, 2])
         await server.stop()
         #expect(FileManager.default.fileExists(atPath: place.path) == false)
     }
@@ -115,7 +115,7 @@ import Testing
                 group.addTask {
                     for round in 0..<20 {
                         let body = Array("client \(number), round \(round)".utf8)
-                        let answer = try await client.request(body, timeout: patience)
+                        let answer = try await client.request(body, timeout: timeLimit)
                         #expect(answer == body)
                     }
                 }
@@ -131,9 +131,9 @@ import Testing
         limits.connections = 1
         let server = try place.startEcho(limits: limits)
         let first = try ControlClient.connect(path: place.path)
-        _ = try await first.request([1], timeout: patience)
+        _ = try await first.request([1], timeout: timeLimit)
         let second = try ControlClient.connect(path: place.path)
-        let error = await controlError { _ = try await second.request([1], timeout: patience) }
+        let error = await controlError { _ = try await second.request([1], timeout: timeLimit) }
         #expect(error?.code == .refused)
         #expect(error?.message == "the engine already has 1 clients; try again")
         withExtendedLifetime(first) {}
@@ -145,14 +145,14 @@ import Testing
         let server = try place.startEcho()
         let client = try ControlClient.connect(path: place.path)
         let huge = [UInt8](repeating: 0, count: (256 << 10) + 1)
-        let here = await controlError { _ = try await client.request(huge, timeout: patience) }
+        let here = await controlError { _ = try await client.request(huge, timeout: timeLimit) }
         #expect(here?.code == .refused)
         // A client with a larger request limit than the server.
         var limits = ControlLimits.patient
         limits.requestBytes = 1 << 24
         let generous = try ControlClient.connect(path: place.path, limits: limits)
         let body = [UInt8](repeating: 0, count: 1 << 23)
-        let there = await controlError { _ = try await generous.request(body, timeout: patience) }
+        let there = await controlError { _ = try await generous.request(body, timeout: timeLimit) }
         #expect(there?.code == .refused)
         #expect(there?.message == "a message of 8388608 bytes was announced; 262144 is the limit")
         await server.stop()
@@ -164,7 +164,7 @@ import Testing
             .single([UInt8](repeating: 0x61, count: (16 << 20) + 1))
         }
         let client = try ControlClient.connect(path: place.path)
-        let error = await controlError { _ = try await client.request([1], timeout: patience) }
+        let error = await controlError { _ = try await client.request([1], timeout: timeLimit) }
         #expect(error?.code == .refused)
         await server.stop()
     }
@@ -175,7 +175,7 @@ import Testing
             .single([UInt8](repeating: 0x61, count: 16 << 20))
         }
         let client = try ControlClient.connect(path: place.path)
-        #expect(try await client.request([1], timeout: patience).count == 16 << 20)
+        #expect(try await client.request([1], timeout: timeLimit).count == 16 << 20)
         await server.stop()
     }
 }

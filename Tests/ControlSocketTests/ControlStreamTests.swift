@@ -22,12 +22,12 @@ import Testing
         for count in [5, 0, 200] as [UInt8] {
             var seen: [UInt8] = []
             if count > 0 {
-                for try await part in try await client.stream([count], timeout: patience) {
+                for try await part in try await client.stream([count], timeout: timeLimit) {
                     seen += part
                 }
                 #expect(seen == Array(1...count))
             } else {
-                let error = await controlError { _ = try await client.request([1], timeout: patience) }
+                let error = await controlError { _ = try await client.request([1], timeout: timeLimit) }
                 #expect(error == nil)
             }
         }
@@ -39,7 +39,7 @@ import Testing
         let (events, continuation) = AsyncStream.makeStream(of: [UInt8].self)
         let server = try place.start { _, _ in .stream(events) }
         let client = try ControlClient.connect(path: place.path)
-        var replies = try await client.stream([1], timeout: patience).makeAsyncIterator()
+        var replies = try await client.stream([1], timeout: timeLimit).makeAsyncIterator()
         for number in 1...10 as ClosedRange<UInt8> {
             continuation.yield([number])
             #expect(try await replies.next() == [number])
@@ -55,7 +55,7 @@ import Testing
         let (events, continuation) = AsyncStream.makeStream(of: [UInt8].self)
         let server = try place.start { _, _ in .stream(events) }
         let client = try ControlClient.connect(path: place.path)
-        var replies = try await client.stream([1], timeout: patience).makeAsyncIterator()
+        var replies = try await client.stream([1], timeout: timeLimit).makeAsyncIterator()
         continuation.yield([1])
         #expect(try await replies.next() == [1])
         await server.stop()
@@ -70,7 +70,7 @@ import Testing
         continuation.onTermination = { _ in end.finish() }
         let server = try place.start { _, _ in .stream(events) }
         let client = try ControlClient.connect(path: place.path)
-        let replies = try await client.stream([1], timeout: patience)
+        let replies = try await client.stream([1], timeout: timeLimit)
         let follower = Task {
             for try await _ in replies {}
         }
@@ -106,7 +106,7 @@ import Testing
             )
         }
         let client = try ControlClient.connect(path: place.path)
-        let error = await controlError { _ = try await client.request([1], timeout: patience) }
+        let error = await controlError { _ = try await client.request([1], timeout: timeLimit) }
         #expect(error?.code == .malformed)
         await server.stop()
     }

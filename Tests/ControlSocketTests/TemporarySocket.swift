@@ -7,22 +7,22 @@ import Testing
 
 /// A directory for one test's control socket, removed on deinitialization.
 final class TemporarySocket: Sendable {
-    let folder: String
+    let directory: String
 
     init(inside subfolder: String = "") throws {
-        self.folder = "/tmp/selfheal-control-\(UUID().uuidString)"
+        self.directory = "/tmp/selfheal-control-\(UUID().uuidString)"
         try FileManager.default.createDirectory(
-            atPath: self.folder + subfolder,
+            atPath: self.directory + subfolder,
             withIntermediateDirectories: true,
             attributes: [.posixPermissions: 0o700]
         )
-        self.path = "\(self.folder)\(subfolder)/control.sock"
+        self.path = "\(self.directory)\(subfolder)/control.sock"
     }
 
     let path: String
 
     deinit {
-        try? FileManager.default.removeItem(atPath: self.folder)
+        try? FileManager.default.removeItem(atPath: self.directory)
     }
 
     /// Starts a server that echoes each request.
@@ -39,14 +39,14 @@ final class TemporarySocket: Sendable {
 }
 
 /// A timeout that only a failing test reaches.
-let patience = Duration.seconds(60)
+let timeLimit = Duration.seconds(60)
 
 extension ControlLimits {
     /// Limits that are generous enough for a busy machine.
     static var patient: ControlLimits {
         var limits = ControlLimits()
-        limits.requestTime = patience
-        limits.replyTime = patience
+        limits.requestTime = timeLimit
+        limits.replyTime = timeLimit
         return limits
     }
 }

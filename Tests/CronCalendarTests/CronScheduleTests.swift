@@ -129,7 +129,7 @@ import Testing
     /// Generates a field's text and its values, independently of the parser.
     private static func field(
         _ range: ClosedRange<Int>,
-        _ dice: inout Dice
+        _ dice: inout DeterministicGenerator
     ) -> (text: String, values: Set<Int>, isFree: Bool) {
         switch Int.random(in: 0..<5, using: &dice) {
         case 0: return ("*", Set(range), true)
@@ -156,7 +156,7 @@ import Testing
     func `fire times agree with a minute-by-minute search`(name: String) throws {
         let rules = try Zones.rules(name)
         let zone = try #require(TimeZone(identifier: name))
-        var dice = Dice(state: UInt64(name.utf8.reduce(0) { $0 + Int($1) }))
+        var dice = DeterministicGenerator(state: UInt64(name.utf8.reduce(0) { $0 + Int($1) }))
         var found = 0
         let rounds = ProcessInfo.processInfo.environment["SELFHEAL_TORTURE"] == nil ? 6 : 40
         for round in 0..<rounds {

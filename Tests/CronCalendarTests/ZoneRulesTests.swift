@@ -15,7 +15,7 @@ import Testing
         let zone = try #require(TimeZone(identifier: name))
         var calendar = Calendar(identifier: .gregorian)
         calendar.timeZone = zone
-        var dice = Dice(state: 6)
+        var dice = DeterministicGenerator(state: 6)
         var moments = (0..<2_000).map { _ in Int64.random(in: -631_152_000...3_786_912_000, using: &dice) }
         var change = Date(timeIntervalSince1970: 1_700_000_000)
         for _ in 0..<20 {
@@ -59,7 +59,7 @@ import Testing
 
     @Test func `parsing terminates for any file contents`() throws {
         let whole = Array(try Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/America/New_York")))
-        var dice = Dice(state: 7)
+        var dice = DeterministicGenerator(state: 7)
         for _ in 0..<2_000 {
             var bytes = whole
             for _ in 0..<Int.random(in: 1...8, using: &dice) {

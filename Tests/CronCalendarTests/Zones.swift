@@ -29,7 +29,7 @@ enum Zones {
 }
 
 /// A deterministic random number generator.
-struct Dice: RandomNumberGenerator {
+struct DeterministicGenerator: RandomNumberGenerator {
     var state: UInt64
 
     mutating func next() -> UInt64 {

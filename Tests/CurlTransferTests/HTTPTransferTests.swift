@@ -225,7 +225,7 @@ import Testing
     }
 }
 
-@Suite(.timeLimit(.minutes(10))) struct TransferLifeTests {
+@Suite(.timeLimit(.minutes(10))) struct TransferLifecycleTests {
     @Test func `cancelling returns at once and closes the connection`() async throws {
         let (events, says) = AsyncStream.makeStream(of: String.self)
         let server = try ScriptedServer { connection, _ in

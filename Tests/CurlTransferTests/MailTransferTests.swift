@@ -75,8 +75,8 @@ import Testing
     }
 
     @Test func `encryption and login work together`() async throws {
-        try await withTemporaryFolder { folder in
-            let certificate = try MailSink.Certificate(in: folder)
+        try await withTemporaryFolder { directory in
+            let certificate = try MailSink.Certificate(in: directory)
             let sink = try MailSink(tls: certificate, password: "hunter2")
             defer { sink.stop() }
             var mail = Self.mail(to: sink.port, requireTLS: .required)
@@ -103,8 +103,8 @@ import Testing
     }
 
     @Test func `implicit TLS encrypts the connection`() async throws {
-        try await withTemporaryFolder { folder in
-            let certificate = try MailSink.Certificate(in: folder)
+        try await withTemporaryFolder { directory in
+            let certificate = try MailSink.Certificate(in: directory)
             let sink = try MailSink(tls: certificate, implicit: true, password: "hunter2")
             defer { sink.stop() }
             var mail = Self.mail(to: sink.port, requireTLS: .required)
@@ -117,7 +117,7 @@ import Testing
             #expect(arrived.tls)
             #expect(arrived.login == "engine")
 
-            mail.trustedAuthorities = "\(folder)/none.pem"
+            mail.trustedAuthorities = "\(directory)/none.pem"
             let unreadable = try await Self.failure(of: mail)
             #expect(unreadable.code == .tlsFailed)
             #expect(unreadable.message.contains("CA file"))
@@ -415,8 +415,8 @@ import Testing
 }
 
 func withTemporaryFolder(_ body: (String) async throws -> Void) async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-\(UUID().uuidString)").path
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    try await body(folder)
+    let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-\(UUID().uuidString)").path
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    try await body(directory)
 }

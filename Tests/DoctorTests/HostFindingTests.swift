@@ -9,12 +9,12 @@ import Testing
     private func finding(_ change: (inout HostAnswer) -> Void = { _ in }) -> HostFinding {
         var answer = HostAnswer(
             shell: "/bin/bash",
-            folder: "/root/.selfheal/effects",
+            directory: "/root/.selfheal/effects",
             nearest: "/root",
             isWritable: true,
             freeKibibytes: 20 << 20,
             secondsAhead: 0.3,
-            secondsUnsure: 0.6,
+            secondsUncertainty: 0.6,
             took: Milliseconds(40)
         )
         change(&answer)
@@ -33,15 +33,15 @@ import Testing
 
     @Test func `checks that did not run are not reported`() {
         let message = "the key file 'id' for zk1 (10.0.0.1:22) cannot be opened: No such file; name the right one"
-        let host = HostFinding(HostFacts(node: "zk1", visit: .stopped(at: .login, passed: [.name], says: message)))
+        let host = HostFinding(HostFacts(node: "zk1", visit: .stopped(at: .login, passed: [.name], detail: message)))
         #expect(HostCheck.allCases.prefix(4).map { host.marks[$0]?.word } == ["ok", nil, nil, "NO"])
-        #expect(host.findings.map(\.cure) == ["name the right one"])
+        #expect(host.findings.map(\.remedy) == ["name the right one"])
     }
 
     @Test func `checks before the failing one pass, and later ones are not reported`() {
         let message = "zk1 (10.0.0.1:22) presented another host key; compare with its console"
         let host = HostFinding(
-            HostFacts(node: "zk1", visit: .stopped(at: .key, passed: HostCheck.key.earlier, says: message))
+            HostFacts(node: "zk1", visit: .stopped(at: .key, passed: HostCheck.key.earlier, detail: message))
         )
         #expect(host.marks[.name]?.word == "ok" && host.marks[.tcp]?.word == "ok")
         #expect(host.marks[.key]?.grade == .wrong)
@@ -52,7 +52,7 @@ import Testing
                     "zk1",
                     .wrong,
                     "zk1 (10.0.0.1:22) presented another host key",
-                    cure: "compare with its console"
+                    remedy: "compare with its console"
                 )
             ]
         )
@@ -73,13 +73,13 @@ import Testing
     @Test func `a directory that cannot be written or created is reported with its path`() throws {
         let host = self.finding { $0.isWritable = false }
         #expect(host.marks[.receipts]?.grade == .wrong)
-        #expect(try #require(host.findings.first).says.contains("/root is not a writable directory"))
+        #expect(try #require(host.findings.first).detail.contains("/root is not a writable directory"))
     }
 
     @Test func `low disk space is a problem, and unknown disk space is reported as unknown`() {
         #expect(self.finding { $0.freeKibibytes = 1_024 }.grade == .wrong)
         #expect(self.finding { $0.freeKibibytes = nil }.grade == .unknown)
-        #expect(self.finding { $0.freeKibibytes = HostLimits.leastFreeKibibytes }.grade == .fine)
+        #expect(self.finding { $0.freeKibibytes = HostLimits.minFreeKibibytes }.grade == .fine)
     }
 
     @Test(arguments: [3_600.0, -3_600.0, 11.0]) func `definite clock skew is a problem`(seconds: Double) {
@@ -89,7 +89,7 @@ import Testing
     @Test func `a slow response is not mistaken for clock skew`() {
         let host = self.finding {
             $0.secondsAhead = 12
-            $0.secondsUnsure = 5
+            $0.secondsUncertainty = 5
         }
         #expect(host.grade == .fine)
         #expect(self.finding { $0.secondsAhead = nil }.grade == .unknown)
@@ -98,7 +98,7 @@ import Testing
     @Test func `a node that is only probed is not a problem`() {
         #expect(HostFinding(HostFacts(node: "x", visit: .noAccess)).grade == .note)
         let late = HostFinding(HostFacts(node: "x", visit: .notAsked(.seconds(60))))
-        #expect(late.grade == .unknown && late.findings.first?.says == "not checked: the timeout of 1m expired")
+        #expect(late.grade == .unknown && late.findings.first?.detail == "not checked: the timeout of 1m expired")
     }
 
     @Test func `byte counts are formatted for a table`() {

@@ -18,10 +18,10 @@ import Testing
     @Test func `defects are checked against the distribution's revision`() {
         let old = self.libssh("0.10.6", .debian(name: "libssh-4", revision: "0.10.6-0+deb12u1"))
         #expect(old.grade == .wrong)
-        #expect(old.says.contains("CVE-2025-5372") && old.says.contains("CVE-2026-59847"))
-        #expect(!old.says.contains("CVE-2023-48795"))
+        #expect(old.detail.contains("CVE-2025-5372") && old.detail.contains("CVE-2026-59847"))
+        #expect(!old.detail.contains("CVE-2023-48795"))
         #expect(
-            old.cure
+            old.remedy
                 == "upgrade it to 0.10.6-0+deb12u3 or later: apt-get update && apt-get install --only-upgrade libssh-4"
         )
         #expect(self.libssh("0.10.6", .debian(name: "libssh-4", revision: "0.10.6-0+deb12u3")).grade == .fine)
@@ -30,14 +30,14 @@ import Testing
     @Test func `an old unpackaged version is unknown because it may be patched`() {
         let finding = self.libssh("0.10.6", .none(file: "/opt/lib/libssh.so.4"))
         #expect(finding.grade == .unknown)
-        #expect(finding.says.contains("/opt/lib/libssh.so.4"))
+        #expect(finding.detail.contains("/opt/lib/libssh.so.4"))
         #expect(self.libssh("0.10.6", .unknown(because: "dpkg-query is missing")).grade == .unknown)
     }
 
     @Test func `another distribution's revisions are not compared with Debian 12's`() {
         let finding = self.libssh("0.11.2", .debian(name: "libssh-4", revision: "0.11.2-1"), on: Self.trixie)
         #expect(finding.grade == .unknown)
-        #expect(finding.says.contains("CVE-2026-59847") && !finding.says.contains("CVE-2025-5372"))
+        #expect(finding.detail.contains("CVE-2026-59847") && !finding.detail.contains("CVE-2025-5372"))
     }
 
     @Test func `a fix applies to later releases of its branch, but not to newer branches`() {
@@ -58,7 +58,7 @@ import Testing
         )
         let finding = LibraryFinding(facts, on: .debian12).finding
         #expect(finding.grade == .note)
-        #expect(finding.says.contains("only one connection"))
+        #expect(finding.detail.contains("only one connection"))
         let old = LibraryFacts(.sqlite, version: "3.40.1", package: .debian(name: "libsqlite3-0", revision: "3.40.1-2"))
         #expect(LibraryFinding(old, on: .debian12).finding.grade == .wrong)
     }
@@ -69,7 +69,7 @@ import Testing
         }
         for defect in KnownDefect.all {
             #expect(defect.fixedSince != nil || !defect.fixedIn.isEmpty, "\(defect.id)")
-            #expect(defect.debian12 != nil || defect.noHarm != nil, "\(defect.id)")
+            #expect(defect.debian12 != nil || defect.notAffectedReason != nil, "\(defect.id)")
         }
         #expect(Set(KnownDefect.all.map(\.id)).count == KnownDefect.all.count)
     }

@@ -16,7 +16,7 @@ final class DeterministicExecutor: TaskExecutor {
     }
 
     private let state: Mutex<State>
-    private let bell = DispatchSemaphore(value: 0)
+    private let timer = DispatchSemaphore(value: 0)
 
     init(seed: UInt64) {
         self.state = Mutex(State(generator: SplitMix64(seed: seed)))
@@ -25,7 +25,7 @@ final class DeterministicExecutor: TaskExecutor {
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         self.state.withLock { $0.jobs.append(job) }
-        self.bell.signal()
+        self.timer.signal()
     }
 
     var isIdle: Bool {
@@ -48,10 +48,10 @@ final class DeterministicExecutor: TaskExecutor {
     }
 
     /// Waits for a job from outside, because the engine's timer is not part of its structured tasks.
-    func waitForJob(_ patience: Double) -> Bool {
-        let end = DispatchTime.now() + patience
+    func waitForJob(_ timeLimit: Double) -> Bool {
+        let end = DispatchTime.now() + timeLimit
         while self.isIdle {
-            guard self.bell.wait(timeout: end) == .success else {
+            guard self.timer.wait(timeout: end) == .success else {
                 return !self.isIdle
             }
         }

@@ -18,7 +18,7 @@ import Testing
         ProcessInfo.processInfo.environment["SELFHEAL_SEEDS"].flatMap { UInt64($0) } ?? 1
     }
 
-    private func expectNoViolation(_ stage: EngineStage, _ trial: Trial, _ name: String) async {
+    private func expectNoViolation(_ stage: EngineScenario, _ trial: Trial, _ name: String) async {
         let verdict = await stage.run(trial)
         guard !verdict.violations.isEmpty else {
             return

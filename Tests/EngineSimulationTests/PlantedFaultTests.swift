@@ -17,7 +17,7 @@ import Testing
         return sweep + drawn
     }
 
-    private static func patience(_ fault: PlantedFault) -> Double {
+    private static func timeLimit(_ fault: PlantedFault) -> Double {
         // An engine that loses its wake-up always hits the timeout, so keep it short. Any other wakes immediately.
         fault == .loseWake ? 0.3 : 60
     }
@@ -30,12 +30,12 @@ import Testing
         let trials = try await Self.trials()
         for (name, trial) in trials {
             let stage = try Shipped.stage(name)
-            let patience = Self.patience(fault)
-            let verdict = await stage.run(trial, planted: fault, patience: patience)
+            let timeLimit = Self.timeLimit(fault)
+            let verdict = await stage.run(trial, planted: fault, timeLimit: timeLimit)
             guard !verdict.violations.isEmpty else {
                 continue
             }
-            let (least, why) = await stage.shrink(trial, planted: fault, patience: patience)
+            let (least, why) = await stage.shrink(trial, planted: fault, timeLimit: timeLimit)
             #expect(!why.violations.isEmpty)
             #expect(least.crashes.count <= trial.crashes.count)
             #expect(why.transcript.contains { $0.contains("✗") })

@@ -32,20 +32,20 @@ enum Shipped {
     private static let repository = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
         .standardizedFileURL
 
-    static func stage(_ name: String) throws -> EngineStage {
+    static func stage(_ name: String) throws -> EngineScenario {
         let scenarioName = try #require(self.stages[name])
         let path = "runbooks/\(name).yaml"
         let plan = try #require(CheckedRunbook(path: path, text: self.text(path)).plan)
         return try self.stage(plan, self.text("examples/scenarios/\(scenarioName).yaml"))
     }
 
-    static func stage(_ plan: Plan, _ scenarioText: String) throws -> EngineStage {
+    static func stage(_ plan: Plan, _ scenarioText: String) throws -> EngineScenario {
         let document = YAMLDocument.parse(SourceFile(path: "scenario.yaml", text: scenarioText))
         let root = try #require(document.root)
         let scenario = try #require(ScenarioReader.read(root).scenario)
         let parameters = try #require(SimulationParameters.resolve(plan, scenario, given: [:]).parameters)
         let rehearsed = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
-        return EngineStage(
+        return EngineScenario(
             plan: plan,
             scenario: scenario,
             start: try #require(rehearsed.startedAt),

@@ -34,14 +34,14 @@ import Testing
         ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 900000000\r\n\r\nabc", "413"),
     ])
     func `malformed or ambiguous requests are refused`(text: String, status: String) async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         #expect(try await served.status(text) == status)
         #expect(served.paths == [])
         await served.server.stop()
     }
 
     @Test func `a request head over its limits is refused`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let long = String(repeating: "a", count: 17 << 10)
         // An unterminated header.
         #expect(try await served.status("GET / HTTP/1.1\r\nHost: \(long)") == "431")
@@ -60,7 +60,7 @@ import Testing
     }
 
     @Test func `a chunked body has the same size limit`() async throws {
-        let served = try await Served(Self.limits { $0.bodyBytes = 10 })
+        let served = try await ServerFixture(Self.limits { $0.bodyBytes = 10 })
         let head = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n"
         #expect(try await served.status("\(head)5\r\nabcde\r\n5\r\nabcde\r\n0\r\n\r\n") == "200")
         #expect(try await served.status("\(head)5\r\nabcde\r\n6\r\nabcdef\r\n0\r\n\r\n") == "413")
@@ -69,7 +69,7 @@ import Testing
     }
 
     @Test func `a truncated body does not reach the handler`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         for head in ["Content-Length: 10\r\n\r\n[{}", "Transfer-Encoding: chunked\r\n\r\n3\r\n[{}\r\n"] {
             let client = try RawClient(port: served.port)
             client.send("POST / HTTP/1.1\r\nHost: x\r\n\(head)")
@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test func `garbage after a request is refused after the response`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let text = try await served.exchange("\(Self.get)\u{1}\u{2} rubbish\r\n\r\n\(Self.get)")
         #expect(text.hasPrefix("HTTP/1.1 200 "))
         #expect(text.components("HTTP/1.1 400 ") == 1)
@@ -90,7 +90,7 @@ import Testing
     }
 
     @Test func `random bytes are never handled as a request`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         for _ in 0..<50 {
             let client = try RawClient(port: served.port)
             let scalars = (0..<Int.random(in: 1...600)).map { _ in Character(UnicodeScalar(UInt8.random(in: 0...255))) }
@@ -109,7 +109,7 @@ import Testing
         ("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", "1\r\na\r\n"),
     ])
     func `a request sent byte by byte times out`(begin: String, drop: String) async throws {
-        let served = try await Served(Self.limits { $0.requestTime = .milliseconds(500) })
+        let served = try await ServerFixture(Self.limits { $0.requestTime = .milliseconds(500) })
         let client = try RawClient(port: served.port)
         client.send(begin)
         // Each byte arrives well within the timeout, which would never expire if each one restarted it.
@@ -126,7 +126,7 @@ import Testing
     }
 
     @Test func `an incomplete request gets status 408`() async throws {
-        let served = try await Served(Self.limits { $0.requestTime = .milliseconds(300) })
+        let served = try await ServerFixture(Self.limits { $0.requestTime = .milliseconds(300) })
         for begin in ["GET / HTT", "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nabc"] {
             #expect(try await served.status(begin) == "408")
         }
@@ -135,7 +135,7 @@ import Testing
 
     @Test(arguments: ["", get])
     func `an idle client is disconnected`(first: String) async throws {
-        let served = try await Served(Self.limits { $0.idleTime = .milliseconds(300) })
+        let served = try await ServerFixture(Self.limits { $0.idleTime = .milliseconds(300) })
         let begin = ContinuousClock.now
         #expect(try await served.exchange(first).components("HTTP/1.1 ") == (first.isEmpty ? 0 : 1))
         #expect(ContinuousClock.now - begin < .seconds(50))
@@ -162,9 +162,9 @@ import Testing
     @Test func `a client that stays connected after the last response is disconnected`() async throws {
         let limits = Self.limits {
             $0.connections = 1
-            $0.leaveTime = .milliseconds(100)
+            $0.lingerTime = .milliseconds(100)
         }
-        let served = try await Served(limits)
+        let served = try await ServerFixture(limits)
         let lasting = try RawClient(port: served.port)
         lasting.send("GET /last HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
         #expect(await lasting.read(until: "GET /last "))
@@ -180,7 +180,7 @@ import Testing
     @Test func `at the connection limit a new client evicts the longest idle one`()
         async throws
     {
-        let served = try await Served(Self.limits { $0.connections = 3 })
+        let served = try await ServerFixture(Self.limits { $0.connections = 3 })
         let oldest = try RawClient(port: served.port)
         let second = try RawClient(port: served.port)
         // A response to each shows that both are connected.
@@ -200,7 +200,7 @@ import Testing
     }
 
     @Test func `a hundred idle connections do not block other clients`() async throws {
-        let served = try await Served(Self.limits { $0.connections = 20 })
+        let served = try await ServerFixture(Self.limits { $0.connections = 20 })
         let idle = try (0..<100).map { number in
             let client = try RawClient(port: served.port)
             // A partial request does not count as a request.

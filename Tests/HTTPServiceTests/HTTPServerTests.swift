@@ -9,7 +9,7 @@ import Testing
     private static let get = "GET /x HTTP/1.1\r\nHost: x\r\n\r\n"
 
     @Test func `requests on one connection are answered one after the other`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let text = try await served.exchange(
             "POST /a?b=c HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nhiGET /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
         )
@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test func `a HEAD response has no body`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let text = try await served.exchange("HEAD /x HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
         #expect(text.hasPrefix("HTTP/1.1 200 OK\r\n"))
         #expect(text.contains("Content-Length: 8\r\n") || text.contains("content-length: 8\r\n"))
@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test func `a chunked body is accepted`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let text = try await served.exchange(
             "POST /c HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n3\r\nabc\r\n2;a=b\r\nde\r\n0\r\n\r\n"
         )
@@ -53,7 +53,7 @@ import Testing
     }
 
     @Test func `a client that expects 100 Continue gets it`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let client = try RawClient(port: served.port)
         client.send(
             "PUT /p HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\nExpect: 100-continue\r\nConnection: close\r\n\r\n"
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test func `a thousand pipelined requests are answered in order`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let requests = (1...1_000).map { "GET /\($0) HTTP/1.1\r\nHost: x\r\n\r\n" }.joined()
         let text = try await served.exchange("\(requests)GET /last HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
         #expect(text.components("HTTP/1.1 200 OK") == 1_001)
@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test func `a client that half-closes gets its response`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let client = try RawClient(port: served.port)
         client.send(Self.get)
         client.finish()
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test func `an HTTP 1.0 client is answered and disconnected`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let text = try await served.exchange("GET /old HTTP/1.0\r\n\r\n")
         #expect(text.hasSuffix("GET /old "))
         await served.server.stop()
@@ -126,7 +126,7 @@ import Testing
     }
 
     @Test func `an unexpected server exit is detected`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let client = try RawClient(port: served.port)
         // Only existing connections are still served.
         client.send(Self.get)
@@ -147,7 +147,7 @@ import Testing
     // A client that arrives during shutdown loses its connection but does not crash the process.
     @Test func `a client that connects while the port closes is disconnected`() async throws {
         for _ in 0..<20 {
-            let served = try await Served()
+            let served = try await ServerFixture()
             let clients = try (0..<8).map { _ in try RawClient(port: served.port) }
             async let closed: Void = served.server.untilClosed()
             #expect(ListeningSocket.fail(port: served.port))
@@ -160,7 +160,7 @@ import Testing
     }
 
     @Test func `waiting for the server to end can be cancelled`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let waiting = Task { await served.server.untilClosed() }
         waiting.cancel()
         await waiting.value
@@ -169,7 +169,7 @@ import Testing
     }
 
     @Test func `a port is free again when its server has stopped`() async throws {
-        let first = try await Served()
+        let first = try await ServerFixture()
         _ = try await first.exchange("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
         await first.server.stop()
         let second = try await HTTPServer.start(address: "127.0.0.1", port: first.port) { _ in HTTPAnswer(200, "here") }
@@ -178,7 +178,7 @@ import Testing
     }
 
     @Test func `a port in use and an invalid address are reported`() async throws {
-        let served = try await Served()
+        let served = try await ServerFixture()
         let taken = await #expect(throws: HTTPServerError.self) {
             try await HTTPServer.start(address: "127.0.0.1", port: served.port) { _ in HTTPAnswer(200, "") }
         }

@@ -9,25 +9,25 @@ extension IntegrationTests {
     @Suite struct AuthorToolTests {
         private static let bad = "runbook: a\nsteps:\n  - id: look\n    pause: 1s\n    next: lok\n    if_failed: lok\n"
 
-        private static func inFolder(_ body: (String) async throws -> Void) async throws {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-            defer { try? FileManager.default.removeItem(atPath: folder) }
-            try await body(folder)
+        private static func inDirectory(_ body: (String) async throws -> Void) async throws {
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+            defer { try? FileManager.default.removeItem(atPath: directory) }
+            try await body(directory)
         }
 
         @Test(arguments: ["repair", "rolling", "report"])
         func `a new runbook passes check and verify, and nothing is overwritten`(kind: String) async throws {
-            try await Self.inFolder { folder in
-                let made = try await Selfheal.run("new", "mend_it", "--kind", kind, "--folder", folder)
+            try await Self.inDirectory { directory in
+                let made = try await Selfheal.run("new", "mend_it", "--kind", kind, "--folder", directory)
                 #expect(made.status == 0, "\(made)")
-                let check = try await Selfheal.run("check", "--strict", "\(folder)/mend_it.yaml")
+                let check = try await Selfheal.run("check", "--strict", "\(directory)/mend_it.yaml")
                 #expect(check.status == 0, "\(check)")
-                let proof = try await Selfheal.run("verify", "\(folder)/mend_it.yaml")
+                let proof = try await Selfheal.run("verify", "\(directory)/mend_it.yaml")
                 #expect(proof.status == 0, "\(proof)")
-                let again = try await Selfheal.run("new", "mend_it", "--folder", folder)
+                let again = try await Selfheal.run("new", "mend_it", "--folder", directory)
                 #expect(again.status == 1 && again.complaint.contains("already"), "\(again)")
-                let wrong = try await Selfheal.run("new", "../Mend", "--folder", folder)
+                let wrong = try await Selfheal.run("new", "../Mend", "--folder", directory)
                 #expect(wrong.status == 2, "\(wrong)")
             }
         }
@@ -40,9 +40,9 @@ extension IntegrationTests {
         }
 
         @Test func `the JSON output of verify includes the diagnostics of an invalid runbook`() async throws {
-            try await Self.inFolder { folder in
-                try "runbook: mend\nsteps: []\n".write(toFile: "\(folder)/a.yaml", atomically: true, encoding: .utf8)
-                let proof = try await Selfheal.run("verify", "--format", "json", "\(folder)/a.yaml")
+            try await Self.inDirectory { directory in
+                try "runbook: mend\nsteps: []\n".write(toFile: "\(directory)/a.yaml", atomically: true, encoding: .utf8)
+                let proof = try await Selfheal.run("verify", "--format", "json", "\(directory)/a.yaml")
                 #expect(proof.status == 1)
                 #expect(proof.output.contains("\"proved\": false") && proof.output.contains("\"RB0111\""), "\(proof)")
             }
@@ -60,8 +60,8 @@ extension IntegrationTests {
                 on_failure:
                   - { id: tell, notify: { channels: [oncall], message: failed } }
                 """
-            try await Self.inFolder { folder in
-                let path = try Selfheal.write(text, "halting.yaml", in: folder)
+            try await Self.inDirectory { directory in
+                let path = try Selfheal.write(text, "halting.yaml", in: directory)
                 let bare = try await Selfheal.run("verify", "--begin", "ensemble=up", path)
                 #expect(bare.status == 1 && bare.output.contains("no path sends a command of 'halt'"), "\(bare)")
                 let assumed = try await Selfheal.run("verify", "--begin", "ensemble=up", "--prints", "zk2", path)
@@ -80,15 +80,15 @@ extension IntegrationTests {
                 "warning": right.replacingOccurrences(of: "steps", with: "parameters: { p: { type: int } }\nsteps"),
                 "calls": right.replacingOccurrences(of: "pause: 1s", with: "call: { runbook: mistakes.yaml }"),
             ]
-            try await Self.inFolder { folder in
+            try await Self.inDirectory { directory in
                 for (name, text) in texts {
-                    _ = try Selfheal.write(text, "\(name).yaml", in: folder)
+                    _ = try Selfheal.write(text, "\(name).yaml", in: directory)
                 }
                 var logs: [String] = []
                 for name in texts.keys.sorted() + ["absent"] {
-                    let check = try await Selfheal.run("check", "--format", "sarif", "\(folder)/\(name).yaml")
+                    let check = try await Selfheal.run("check", "--format", "sarif", "\(directory)/\(name).yaml")
                     #expect(check.output.contains("\"level\"") == (name != "right"), "\(name)")
-                    logs.append(try Selfheal.write(check.output, "\(name).sarif", in: folder))
+                    logs.append(try Selfheal.write(check.output, "\(name).sarif", in: directory))
                 }
                 let verdict = try await Running(logs, program: "\(Selfheal.repository)/scripts/check-sarif").end()
                 #expect(verdict.status == 0 && verdict.output == "8 logs, valid\n", "\(verdict)")
@@ -97,8 +97,8 @@ extension IntegrationTests {
 
         // Checks the SARIF 2.1.0 requirements for the properties that we write.
         @Test func `a SARIF log has what the standard requires`() async throws {
-            try await Self.inFolder { folder in
-                let path = try Selfheal.write(Self.bad, "a b.yaml", in: folder)
+            try await Self.inDirectory { directory in
+                let path = try Selfheal.write(Self.bad, "a b.yaml", in: directory)
                 let check = try await Selfheal.run("check", "--format", "sarif", path)
                 #expect(check.status == 1)
                 let log = try #require(
@@ -119,7 +119,7 @@ extension IntegrationTests {
                     let location = try #require((result["locations"] as? [[String: Any]])?.first)
                     let place = try #require(location["physicalLocation"] as? [String: Any])
                     let artifact = try #require(place["artifactLocation"] as? [String: Any])
-                    #expect(artifact["uri"] as? String == "file://\(folder)/a%20b.yaml")
+                    #expect(artifact["uri"] as? String == "file://\(directory)/a%20b.yaml")
                     let region = try #require(place["region"] as? [String: Any])
                     #expect(region["startLine"] as? Int == 5 && region["startColumn"] as? Int == 11)
                     #expect(result["relatedLocations"] != nil, "the second place is told as well")
@@ -129,22 +129,26 @@ extension IntegrationTests {
         }
 
         @Test func `a file that is watched is checked whenever it changes`() async throws {
-            try await Self.inFolder { folder in
-                let path = try Selfheal.write(Self.bad, "a.yaml", in: folder)
+            try await Self.inDirectory { directory in
+                let path = try Selfheal.write(Self.bad, "a.yaml", in: directory)
                 let life = try Running(["check", "--watch", path])
                 defer { life.signal(SIGKILL) }
                 try await life.says("\(path): 1 error")
                 // An atomic write creates a new file under the old name, as editors do.
-                _ = try Selfheal.write(Self.bad.replacingOccurrences(of: "lok", with: "again"), "a.yaml", in: folder)
+                _ = try Selfheal.write(Self.bad.replacingOccurrences(of: "lok", with: "again"), "a.yaml", in: directory)
                 try await life.says("\(path): 1 error", times: 2)
                 let good = "runbook: a\nsteps:\n  - id: look\n    pause: 1s\n"
-                _ = try Selfheal.write(good, "a.yaml", in: folder)
+                _ = try Selfheal.write(good, "a.yaml", in: directory)
                 try await life.says("\(path): 1 step, no errors")
                 // A change to a newly called runbook also triggers a check.
-                _ = try Selfheal.write(good.replacing("runbook: a", with: "runbook: b"), "b.yaml", in: folder)
-                _ = try Selfheal.write(good.replacing("pause: 1s", with: "call: { runbook: b }"), "a.yaml", in: folder)
+                _ = try Selfheal.write(good.replacing("runbook: a", with: "runbook: b"), "b.yaml", in: directory)
+                _ = try Selfheal.write(
+                    good.replacing("pause: 1s", with: "call: { runbook: b }"),
+                    "a.yaml",
+                    in: directory
+                )
                 try await life.says("no errors", times: 2)
-                _ = try Selfheal.write("runbook: b\nsteps: [{ id: a, pause: 1s, bogus: 1 }]\n", "b.yaml", in: folder)
+                _ = try Selfheal.write("runbook: b\nsteps: [{ id: a, pause: 1s, bogus: 1 }]\n", "b.yaml", in: directory)
                 try await life.says("\(path): 1 error", times: 3)
             }
         }
@@ -167,7 +171,7 @@ extension IntegrationTests {
 
         // The graph shows each step's enclosing list and the effects of a called runbook.
         @Test func `a step is drawn in its own list, and a call with its actions`() async throws {
-            try await Self.inFolder { folder in
+            try await Self.inDirectory { directory in
                 let halt = """
                     runbook: halt
                     targets: { brokers: { role: kafka_broker } }
@@ -176,7 +180,7 @@ extension IntegrationTests {
                         run: { targets: brokers, service: kafka, do: stop }
                         timeout: 6m
                     """
-                _ = try Selfheal.write(halt, "halt.yaml", in: folder)
+                _ = try Selfheal.write(halt, "halt.yaml", in: directory)
                 let text = """
                     runbook: both
                     steps:
@@ -186,7 +190,7 @@ extension IntegrationTests {
                             one: [{ id: first, pause: 1s }]
                             two: [{ id: second, call: { runbook: halt } }]
                     """
-                let path = try Selfheal.write(text, "both.yaml", in: folder)
+                let path = try Selfheal.write(text, "both.yaml", in: directory)
                 for (format, end) in [("dot", "}"), ("mermaid", "end")] {
                     let graph = try await Selfheal.run("graph", "--format", format, path)
                     #expect(graph.status == 0 && graph.output.contains("call halt: stops"), "\(graph)")
@@ -202,14 +206,14 @@ extension IntegrationTests {
         }
 
         @Test func `explain works wherever the binary is copied`() async throws {
-            try await Self.inFolder { folder in
-                let program = "\(folder)/selfheal"
+            try await Self.inDirectory { directory in
+                let program = "\(directory)/selfheal"
                 try FileManager.default.copyItem(atPath: Selfheal.path, toPath: program)
                 for code in ["RB0201", "rb201", "201"] {
                     let page = try await Running(["explain", code], program: program).end()
                     #expect(page.status == 0 && page.output.hasPrefix("# RB0201: "), "\(page)")
                 }
-                let path = try Selfheal.write(Self.bad, "a.yaml", in: folder)
+                let path = try Selfheal.write(Self.bad, "a.yaml", in: directory)
                 let check = try await Running(["check", "--format", "sarif", path], program: program).end()
                 for part in ["shortDescription", "fullDescription", "markdown"] {
                     #expect(check.output.contains("\"\(part)\""), "\(check.output)")
@@ -251,8 +255,8 @@ extension IntegrationTests {
                 "textDocument/didOpen",
                 ["textDocument": ["uri": uri, "languageId": "yaml", "version": 1, "text": Self.bad]]
             )
-            let told = try editor.read()
-            #expect(told["method"] as? String == "textDocument/publishDiagnostics")
+            let notified = try editor.read()
+            #expect(notified["method"] as? String == "textDocument/publishDiagnostics")
             // Malformed messages get an error response and do not end the session.
             editor.send(raw: "Content-Length: 4\r\n\r\n{bad")
             #expect(try editor.read()["error"] != nil)

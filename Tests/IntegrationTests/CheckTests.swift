@@ -39,9 +39,9 @@ extension IntegrationTests {
 
         @Test(arguments: Self.cases)
         func `a hostile file is refused quickly, with the position`(hostile: Case) async throws {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            let path = try Selfheal.write("", "\(hostile.name).yaml", in: folder)
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            let path = try Selfheal.write("", "\(hostile.name).yaml", in: directory)
+            defer { try? FileManager.default.removeItem(atPath: directory) }
             try Data(hostile.bytes).write(to: URL(fileURLWithPath: path))
             let start = ContinuousClock.now
             let check = try await Selfheal.run("check", path)
@@ -53,9 +53,9 @@ extension IntegrationTests {
         }
 
         @Test func `a directory and a missing file are reported as such`() async throws {
-            let folder = try await Selfheal.run("check", "/tmp")
-            #expect(folder.status == 1)
-            #expect(folder.output.contains("is a directory"), "\(folder)")
+            let directory = try await Selfheal.run("check", "/tmp")
+            #expect(directory.status == 1)
+            #expect(directory.output.contains("is a directory"), "\(directory)")
             let missing = try await Selfheal.run("check", "/tmp/no-such-runbook.yaml")
             #expect(missing.status == 1)
             #expect(missing.output.contains("no such file"), "\(missing)")
@@ -72,8 +72,8 @@ extension IntegrationTests {
         }
 
         @Test func `a scenario is recognized and checked`() async throws {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            defer { try? FileManager.default.removeItem(atPath: directory) }
             let scenarios = try FileManager.default.contentsOfDirectory(
                 atPath: "\(Selfheal.repository)/examples/scenarios"
             )
@@ -82,7 +82,7 @@ extension IntegrationTests {
             #expect(shipped.status == 0, "\(shipped)")
             let text = "scenario: a\ncluster: { zookeeper: 3 }\nstart: { at: 0s }\ntimeline: [{ at: 1s, kill: zk9 }]\n"
             for (name, lines) in [("a", text), ("nameless", text.replacing("scenario: a\n", with: ""))] {
-                let path = try Selfheal.write(lines, "\(name).yaml", in: folder)
+                let path = try Selfheal.write(lines, "\(name).yaml", in: directory)
                 let check = try await Selfheal.run("check", path)
                 #expect(check.status == 1 && check.output.contains("error[RB0607]"), "\(check)")
                 #expect(!check.output.contains("configuration"), "\(check)")
@@ -99,8 +99,8 @@ extension IntegrationTests {
                 ["check", "--strict", "examples/selfheal.yaml"] + names.map { "runbooks/\($0).yaml" }
             )
             #expect(shipped.status == 0, "\(shipped)")
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            defer { try? FileManager.default.removeItem(atPath: directory) }
             func check(_ comment: String, _ role: String = "other") async throws -> Selfheal.Outcome {
                 let text = """
                     runbook: rest
@@ -110,7 +110,7 @@ extension IntegrationTests {
                       - { id: rest, pause: 1s, when: size(others) > 0 || size(run.id) > 0 }
 
                     """
-                let path = try Selfheal.write(text, "rest.yaml", in: folder)
+                let path = try Selfheal.write(text, "rest.yaml", in: directory)
                 return try await Selfheal.run("check", "--strict", "examples/selfheal.yaml", path)
             }
             #expect(try await check("").status == 0)
@@ -118,13 +118,13 @@ extension IntegrationTests {
             #expect(misspelt.status == 1 && misspelt.output.contains("warning[RB0530]"), "\(misspelt)")
             let answered = try await check("  # selfheal: allow RB0530 because of the lab", "kafka_brokr")
             #expect(answered.status == 0, "\(answered)")
-            let alone = try await Selfheal.run("check", "--strict", "\(folder)/rest.yaml")
+            let alone = try await Selfheal.run("check", "--strict", "\(directory)/rest.yaml")
             #expect(alone.status == 0, "the warning takes a configuration: \(alone)")
         }
 
         @Test func `names missing from the configuration are reported at their position`() async throws {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            defer { try? FileManager.default.removeItem(atPath: directory) }
             let text = """
                 runbook: tell
                 targets:
@@ -134,7 +134,7 @@ extension IntegrationTests {
                     notify: { channels: [oncall, pager], message: hello }
 
                 """
-            let path = try Selfheal.write(text, "tell.yaml", in: folder)
+            let path = try Selfheal.write(text, "tell.yaml", in: directory)
             let check = try await Selfheal.run("check", "examples/selfheal.yaml", path)
             #expect(check.output.contains("\(path):3:19: warning[RB0530]: 'nobody' is empty"), "\(check)")
             #expect(
@@ -144,13 +144,13 @@ extension IntegrationTests {
         }
 
         @Test func `an invalid configuration is refused with the position`() async throws {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
-            let path = try Selfheal.write("cluster: [\n", "selfheal.yaml", in: folder)
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            defer { try? FileManager.default.removeItem(atPath: directory) }
+            let path = try Selfheal.write("cluster: [\n", "selfheal.yaml", in: directory)
             let run = try await Selfheal.run("runs", "--config", path)
             #expect(run.status == 1)
             #expect(run.complaint.hasPrefix("\(path):"), "\(run)")
-            let none = try await Selfheal.run("runs", "--config", "\(folder)/none.yaml")
+            let none = try await Selfheal.run("runs", "--config", "\(directory)/none.yaml")
             #expect(none.status == 2)
         }
     }

@@ -55,7 +55,7 @@ extension IntegrationTests {
         @Test func `each problem is reported with its fix, independently of the others`() async throws {
             let address = try self.part(of: "kafka1", /host: [0-9.]+,/)
             let key = try self.part(of: "kafka2", /host_key: "[^"]*"/)
-            let line = try String(contentsOfFile: "\(self.lab.folder)/id_ed25519.pub", encoding: .utf8)
+            let line = try String(contentsOfFile: "\(self.lab.directory)/id_ed25519.pub", encoding: .utf8)
             let other = line.split(separator: " ").prefix(2).joined(separator: " ")
             let configuration = try self.lab.configuration(
                 "ill",
@@ -134,7 +134,7 @@ extension IntegrationTests {
                     #expect(run.complaint.contains(words), "\(words)\n\(run)")
                 }
             }
-            #expect(!FileManager.default.fileExists(atPath: "\(self.lab.folder)/store-misfit"))
+            #expect(!FileManager.default.fileExists(atPath: "\(self.lab.directory)/store-misfit"))
         }
 
         @Test func `an unfinished run blocks a second run of its runbook, and lab down`() async throws {
@@ -176,7 +176,7 @@ extension IntegrationTests {
             )
             let run = try Running(["run", runbook, "--config", self.lab.configuration])
             try await run.says("waiting for 1 approval from role:sre")
-            let down = try await Selfheal.run("lab", "down", "--folder", self.lab.folder)
+            let down = try await Selfheal.run("lab", "down", "--folder", self.lab.directory)
             #expect(down.status == 2 && down.complaint.contains("process \(run.pid)"), "\(down)")
             #expect(FileManager.default.fileExists(atPath: self.lab.configuration))
             run.signal(SIGINT)

@@ -5,7 +5,7 @@ import Foundation
 import Testing
 
 @Suite struct EvalTests {
-    private static let folder = NSTemporaryDirectory() + "selfheal-eval-\(UUID().uuidString)"
+    private static let directory = NSTemporaryDirectory() + "selfheal-eval-\(UUID().uuidString)"
 
     private func value(_ words: String...) async throws -> NSDictionary {
         let outcome = try await Selfheal.run(["eval", "--format", "json"] + words)
@@ -59,7 +59,7 @@ import Testing
     @Test func `the runbook functions are available`() async throws {
         let nodes =
             "nodes: [{voter: true, epoch: 1, zxid: 7}, {voter: true, epoch: 2, zxid: 3}, {voter: true, epoch: 0, zxid: 9}]\n"
-        let path = try Selfheal.write(nodes, "nodes.yaml", in: Self.folder)
+        let path = try Selfheal.write(nodes, "nodes.yaml", in: Self.directory)
         let outcome = try await Selfheal.run("eval", "--bindings", path, "[quorum(nodes), best(nodes).zxid]")
         #expect(outcome.status == 0 && outcome.output.hasPrefix("[2, 3]\n"), "\(outcome)")
     }
@@ -68,7 +68,7 @@ import Testing
         let plain = try Selfheal.write(
             "nodes: [{name: zk1, serving: true}, {name: zk2, serving: false}]\nlimit: 1\nshare: 0.5\n",
             "plain.yaml",
-            in: Self.folder
+            in: Self.directory
         )
         let outcome = try await Selfheal.run(
             "eval",
@@ -80,7 +80,7 @@ import Testing
 
         let expression = "[1u, 2.5, b'x', {1: duration('2s')}, timestamp(0), optional.of(3), type('')]"
         let printed = try await Selfheal.run("eval", "--format", "json", expression)
-        let typed = try Selfheal.write("{\"x\": \(printed.output)}", "typed.json", in: Self.folder)
+        let typed = try Selfheal.write("{\"x\": \(printed.output)}", "typed.json", in: Self.directory)
         let again = try await Selfheal.run(
             "eval",
             "--bindings",
@@ -125,12 +125,12 @@ import Testing
         let json = try JSONSerialization.jsonObject(with: Data(error.output.utf8)) as? [NSDictionary]
         #expect(json?.first?["code"] as? String == "RB0310")
 
-        let path = try Selfheal.write("x: {type: int, value: many}\n", "wrong.yaml", in: Self.folder)
+        let path = try Selfheal.write("x: {type: int, value: many}\n", "wrong.yaml", in: Self.directory)
         let binding = try await Selfheal.run("eval", "--bindings", path, "x")
         #expect(binding.status == 1)
         #expect(binding.complaint.contains("wrong.yaml:1:23: error[RB0311]: 'many' is not a valid int"))
 
-        let missing = try await Selfheal.run("eval", "--bindings", "\(Self.folder)/none.yaml", "1")
+        let missing = try await Selfheal.run("eval", "--bindings", "\(Self.directory)/none.yaml", "1")
         #expect(missing.status == 1)
         #expect(missing.complaint.contains("RB0100"))
     }

@@ -16,7 +16,7 @@ extension IntegrationTests {
         }
 
         @Test func `OpenSSH's configuration of user and system is not read, and no proxy command runs`() async throws {
-            let mark = "\(self.lab.folder)/proxied"
+            let mark = "\(self.lab.directory)/proxied"
             let hostile = """
                 Match exec "touch \(mark)"
                 Host *
@@ -25,7 +25,7 @@ extension IntegrationTests {
                   Port 1
                   ForwardAgent yes
                 """
-            let file = try Selfheal.write(hostile, "config", in: "\(self.lab.folder)/hostile/.ssh")
+            let file = try Selfheal.write(hostile, "config", in: "\(self.lab.directory)/hostile/.ssh")
             let runbook = try self.lab.runbook(
                 "hostile",
                 """
@@ -37,7 +37,7 @@ extension IntegrationTests {
             let configuration = try self.lab.configuration("hostile")
             let home = String(cString: getpwuid(getuid()).pointee.pw_dir)
             let script = """
-                mount --bind '\(self.lab.folder)/hostile' '\(home)'
+                mount --bind '\(self.lab.directory)/hostile' '\(home)'
                 if [ -e /etc/ssh/ssh_config ]; then mount --bind '\(file)' /etc/ssh/ssh_config; fi
                 ssh -o BatchMode=yes anywhere true </dev/null >/dev/null 2>&1
                 [ -e '\(mark)' ] || exit 9
@@ -48,13 +48,13 @@ extension IntegrationTests {
             process.executableURL = URL(fileURLWithPath: "/usr/bin/unshare")
             process.arguments = ["--mount", "--propagation", "private", "sh", "-c", script]
             process.environment = ProcessInfo.processInfo.environment.merging(["SSH_CONFIG": file]) { $1 }
-            let output = "\(self.lab.folder)/hostile.out"
+            let output = "\(self.lab.directory)/hostile.out"
             _ = FileManager.default.createFile(atPath: output, contents: nil)
             let handle = try #require(FileHandle(forWritingAtPath: output))
             process.standardOutput = handle
             process.standardError = handle
             try process.run()
-            let end = ContinuousClock.now + Selfheal.patience
+            let end = ContinuousClock.now + Selfheal.timeLimit
             while process.isRunning, ContinuousClock.now < end {
                 try await Task.sleep(for: .milliseconds(20))
             }

@@ -52,7 +52,7 @@ extension IntegrationTests {
                         "zk1 zookeeper stop", "zk1 zookeeper start", "zk4 zookeeper start", "zk5 zookeeper start",
                     ]
                 )
-                let backup = "\(lab.folder)/backups/zk1-\(run)"
+                let backup = "\(lab.directory)/backups/zk1-\(run)"
                 #expect(try String(contentsOfFile: "\(backup)/zoo.cfg", encoding: .utf8).contains("server.2="))
                 #expect(try String(contentsOfFile: "\(backup)/SHA256SUMS", encoding: .utf8).contains("/snapshot."))
 
@@ -120,12 +120,12 @@ extension IntegrationTests {
         // MARK: Steps
 
         private func withLab(members: Int, _ body: (SharedLab) async throws -> Void) async throws {
-            let lab = SharedLab(folder: "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))")
+            let lab = SharedLab(directory: "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))")
             let up = try await Selfheal.run(
                 "lab",
                 "up",
                 "--folder",
-                lab.folder,
+                lab.directory,
                 "--members",
                 "\(members)",
                 "--brokers",
@@ -137,7 +137,7 @@ extension IntegrationTests {
             } catch {
                 Issue.record(error)
             }
-            let down = try await Selfheal.run("lab", "down", "--folder", lab.folder)
+            let down = try await Selfheal.run("lab", "down", "--folder", lab.directory)
             #expect(down.status == 0, "\(down)")
         }
 
@@ -159,7 +159,7 @@ extension IntegrationTests {
 
         private func cut(_ hosts: [String], in lab: SharedLab) async throws {
             let cut = try await Selfheal.run(
-                ["lab", "break", "cut", "--folder", lab.folder] + hosts.flatMap { ["--member", $0] }
+                ["lab", "break", "cut", "--folder", lab.directory] + hosts.flatMap { ["--member", $0] }
             )
             try #require(cut.status == 0, "\(cut)")
         }
@@ -180,7 +180,7 @@ extension IntegrationTests {
             in lab: SharedLab,
             _ configuration: String
         ) async throws -> (engine: Running, run: String) {
-            let options = ["--param", "backup_folder=\(lab.folder)/backups", "--config", configuration]
+            let options = ["--param", "backup_folder=\(lab.directory)/backups", "--config", configuration]
             let engine = try Running(["run", Self.recovery] + options)
             try await engine.says("selfheal approve ")
             let run = String(try #require(engine.complaint.firstMatch(of: /selfheal approve (\S+)/)).1)

@@ -19,7 +19,7 @@ extension IntegrationTests {
         /// With `isStubborn`, it ignores TERM.
         private func staying(_ name: String, repeats: String = "guarded", isStubborn: Bool = false) throws -> String {
             let trap = isStubborn ? "trap '' TERM; " : ""
-            let file = "\(self.lab.folder)/\(name).pid"
+            let file = "\(self.lab.directory)/\(name).pid"
             return try self.lab.runbook(
                 name,
                 """
@@ -35,7 +35,7 @@ extension IntegrationTests {
         }
 
         private func pid(_ name: String) throws -> pid_t {
-            let text = try String(contentsOfFile: "\(self.lab.folder)/\(name).pid", encoding: .utf8)
+            let text = try String(contentsOfFile: "\(self.lab.directory)/\(name).pid", encoding: .utf8)
             return try #require(pid_t(text.trimmingCharacters(in: .whitespacesAndNewlines)))
         }
 
@@ -85,7 +85,7 @@ extension IntegrationTests {
             async throws
         {
             let configuration = try self.lab.configuration("pausing")
-            let touched = "\(self.lab.folder)/pausing.touched"
+            let touched = "\(self.lab.directory)/pausing.touched"
             let runbook = try self.lab.runbook(
                 "pausing",
                 """
@@ -99,7 +99,7 @@ extension IntegrationTests {
                 """
             )
             let engine = try Running(["run", runbook, "--config", configuration])
-            let end = ContinuousClock.now + Selfheal.patience
+            let end = ContinuousClock.now + Selfheal.timeLimit
             var shown = ""
             while !shown.contains("effect.ended") {
                 try #require(ContinuousClock.now < end, "\(shown)")
@@ -234,7 +234,7 @@ extension IntegrationTests {
 
         /// Waits until the command's file exists, because output is not streamed without a receipt.
         private func appears(_ name: String) async throws {
-            let end = ContinuousClock.now + Selfheal.patience
+            let end = ContinuousClock.now + Selfheal.timeLimit
             while (try? self.pid(name)) == nil {
                 try #require(ContinuousClock.now < end)
                 try await Task.sleep(for: .milliseconds(20))

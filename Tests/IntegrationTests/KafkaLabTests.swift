@@ -7,17 +7,17 @@ import Testing
 extension IntegrationTests {
     /// The Kafka runbooks on stand-in brokers, in all three modes.
     @Suite struct KafkaLabTests {
-        private let lab = SharedLab(folder: "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))")
+        private let lab = SharedLab(directory: "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))")
 
         private static let cascade = "runbooks/cascade_failure.yaml"
         private static let shortWaits = ["settle_time=1s", "inter_recovery_delay=1s"]
 
         @Test func `the cascade demo kills two brokers, asks, and starts them one at a time`() async throws {
-            let copies = self.lab.folder + "-runbooks"
+            let copies = self.lab.directory + "-runbooks"
             defer { try? FileManager.default.removeItem(atPath: copies) }
             let runbook = try Self.quickCopy(of: Self.cascade, in: copies)
             let demo = try await Selfheal.run(
-                ["lab", "demo", "--story", "cascade", "--runbook", runbook, "--folder", self.lab.folder]
+                ["lab", "demo", "--story", "cascade", "--runbook", runbook, "--folder", self.lab.directory]
             )
             let ledger = self.lab.ledger
             try await self.command("down")
@@ -105,13 +105,13 @@ extension IntegrationTests {
 
         @discardableResult
         private func command(_ words: String..., status: Int32 = 0) async throws -> Selfheal.Outcome {
-            let outcome = try await Selfheal.run(["lab"] + words + ["--folder", self.lab.folder])
+            let outcome = try await Selfheal.run(["lab"] + words + ["--folder", self.lab.directory])
             try #require(outcome.status == status, "\(outcome)")
             return outcome
         }
 
         private func withLab(_ options: String..., body: () async throws -> Void) async throws {
-            let up = try await Selfheal.run(["lab", "up", "--folder", self.lab.folder] + options)
+            let up = try await Selfheal.run(["lab", "up", "--folder", self.lab.directory] + options)
             try #require(up.status == 0, "\(up)")
             do {
                 try await body()
@@ -123,7 +123,7 @@ extension IntegrationTests {
         }
 
         private func waitUntilRegistered(brokers: Int) async throws {
-            let end = ContinuousClock.now + Selfheal.patience
+            let end = ContinuousClock.now + Selfheal.timeLimit
             let words = ["probe", "kafka", "kafka1", "--format", "json", "--config", self.lab.configuration]
             while try await !Selfheal.run(words).output.filter({ $0 != " " }).contains("\"alive_brokers\":\(brokers)") {
                 try #require(ContinuousClock.now < end, "kafka1 still lists the killed brokers")
@@ -138,7 +138,7 @@ extension IntegrationTests {
             approving step: String? = nil
         ) async throws -> (result: Selfheal.Outcome, commands: [String]) {
             let before = self.lab.ledger.count
-            let runbook = try Self.quickCopy(of: path, in: "\(self.lab.folder)/runbooks")
+            let runbook = try Self.quickCopy(of: path, in: "\(self.lab.directory)/runbooks")
             let configuration = ["--config", self.lab.configuration]
             let running = try Running(["run", runbook] + configuration + parameters.flatMap { ["--param", $0] })
             if let step {
@@ -151,11 +151,11 @@ extension IntegrationTests {
         }
 
         /// A copy of a runbook that polls often and whose first trigger fires soon.
-        private static func quickCopy(of path: String, in folder: String) throws -> String {
+        private static func quickCopy(of path: String, in directory: String) throws -> String {
             let text = try String(contentsOfFile: "\(Selfheal.repository)/\(path)", encoding: .utf8)
                 .replacing(/every: \d+s/, with: "every: 500ms")
                 .replacing("for: 15s", with: "for: 2s")
-            return try Selfheal.write(text, URL(fileURLWithPath: path).lastPathComponent, in: folder)
+            return try Selfheal.write(text, URL(fileURLWithPath: path).lastPathComponent, in: directory)
         }
     }
 }

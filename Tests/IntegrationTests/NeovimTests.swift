@@ -46,16 +46,18 @@ extension IntegrationTests {
             """
 
         @Test func `a runbook is fixed in Neovim`() async throws {
-            let folder = "/tmp/selfheal-neovim-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let directory = "/tmp/selfheal-neovim-\(UUID().uuidString.prefix(8))"
+            defer { try? FileManager.default.removeItem(atPath: directory) }
             let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/editors.md", encoding: .utf8)
             let setUp = try #require(page.firstMatch(of: /```lua\n([^`]*)```/)?.1)
-            let file = try Selfheal.write(Self.runbook, "sample.yaml", in: folder)
+            let file = try Selfheal.write(Self.runbook, "sample.yaml", in: directory)
             let words = [
-                "--headless", "-u", try Selfheal.write(String(setUp), "init.lua", in: folder), file,
-                "+luafile \(try Selfheal.write(Self.session, "session.lua", in: folder))", "+quitall!",
+                "--headless", "-u", try Selfheal.write(String(setUp), "init.lua", in: directory), file,
+                "+luafile \(try Selfheal.write(Self.session, "session.lua", in: directory))", "+quitall!",
             ]
-            let environment = ["PATH": URL(filePath: Selfheal.path).deletingLastPathComponent().path, "HOME": folder]
+            let environment = [
+                "PATH": URL(filePath: Selfheal.path).deletingLastPathComponent().path, "HOME": directory,
+            ]
             let outcome = try await Running(words, program: "/usr/bin/nvim", environment: environment).end()
             #expect(outcome.output == "5\n2\ntrue\ntrue\ntrue\n", "\(outcome)")
             #expect(

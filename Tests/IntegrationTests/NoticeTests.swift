@@ -29,7 +29,7 @@ extension IntegrationTests {
                 }
             }
             defer { server.stop() }
-            let oncall = "oncall: { kind: file, path: \"\(self.lab.folder)/notices.jsonl\" }"
+            let oncall = "oncall: { kind: file, path: \"\(self.lab.directory)/notices.jsonl\" }"
             let channels = """
                 mail: { kind: smtp, server: "smtp://127.0.0.1:\(sink.port)", from: selfheal@example.com, to: [oncall@example.com] }, \
                 hook: { kind: webhook, url: "http://127.0.0.1:\(server.port)/hook" }, \

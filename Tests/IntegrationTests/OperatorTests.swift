@@ -81,9 +81,9 @@ extension IntegrationTests {
                     "acting as another person needs 'security.speak_for_others', which is meant only for the lab"
                 )
             )
-            let stranger = try await Selfheal.run("approve", run, "allow", "--config", configuration)
-            #expect(stranger.status == 1)
-            #expect(stranger.complaint.contains("is not listed in the configuration"), "\(stranger)")
+            let unexpected = try await Selfheal.run("approve", run, "allow", "--config", configuration)
+            #expect(unexpected.status == 1)
+            #expect(unexpected.complaint.contains("is not listed in the configuration"), "\(unexpected)")
             engine.signal(SIGINT)
             #expect(try await engine.end().status == 1)
         }

@@ -21,7 +21,7 @@ import Testing
     }
 
     @Test func `a parameter and a setting may be negative`() async throws {
-        let folder = NSTemporaryDirectory() + "selfheal-options-\(UUID().uuidString)"
+        let directory = NSTemporaryDirectory() + "selfheal-options-\(UUID().uuidString)"
         let text = """
             runbook: count
             parameters: { least: { type: int, default: 1 } }
@@ -37,10 +37,10 @@ import Testing
                 finish: { outcome: failed }
 
             """
-        let runbook = try Selfheal.write(text, "count.yaml", in: folder)
+        let runbook = try Selfheal.write(text, "count.yaml", in: directory)
         let calm = "scenario: calm\ncluster: { name: c, zookeeper: 3, brokers: 3 }\nstart: { at: 1s }\nuntil: 1m\n"
-        let scenario = try Selfheal.write(calm, "calm.yaml", in: folder)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let scenario = try Selfheal.write(calm, "calm.yaml", in: directory)
+        defer { try? FileManager.default.removeItem(atPath: directory) }
         let words = ["simulate", runbook, "--scenario", scenario]
         let below = try await Selfheal.run(words + ["--param", "least=-1", "--setting", "most=-1"])
         #expect(below.status == 0, "\(below)")

@@ -75,7 +75,7 @@ import Testing
     private func checkLag(_ site: ProbedDatabase, _ primary: PostgresServer, _ replica: PostgresServer) async throws {
         try replica.execute("select pg_wal_replay_pause()")
         try primary.execute("create table numbers as select generate_series(1, 10000)")
-        let end = ContinuousClock.now + Selfheal.patience
+        let end = ContinuousClock.now + Selfheal.timeLimit
         var behind: [String: String] = [:]
         while behind["lag_bytes"].flatMap(Int.init) ?? 0 < 100_000 {
             try #require(ContinuousClock.now < end, "\(behind)")

@@ -46,9 +46,9 @@ import Testing
     }
 
     @Test func `a dry run shows output as unknown in messages, and lists what it assumed`() async throws {
-        let tell =
+        let notify =
             "- { id: tell, notify: { channels: [oncall], message: 'disk: ${{ steps.state.results[0].stdout }}' } }"
-        let project = try self.project("\(Self.read) }\n\(tell)\n\(Self.clean) }")
+        let project = try self.project("\(Self.read) }\n\(notify)\n\(Self.clean) }")
         let run = try await project.run("run", "--dry-run", "it.yaml")
         #expect(run.output.contains("disk: (unknown: not executed in a dry run)"), "\(run)")
         #expect(run.output.contains("assumed to succeed: 'state', 'clean'"), "\(run)")

@@ -44,7 +44,7 @@ struct ProbedDatabase {
 
     /// Repeats the node's monitor until a field has a value.
     func waitUntil(_ node: String, has field: String, _ value: String) async throws -> [String: String] {
-        let end = ContinuousClock.now + Selfheal.patience
+        let end = ContinuousClock.now + Selfheal.timeLimit
         while true {
             let result = try await self.monitor(node)
             if result[field] == value { return result }

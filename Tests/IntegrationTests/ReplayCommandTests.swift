@@ -38,16 +38,17 @@ extension IntegrationTests {
             """
 
         /// Calls the body with a directory that contains a runbook, a configuration and a store with one run.
-        private static func afterOneRun(_ body: (_ folder: String, _ words: [String]) async throws -> Void) async throws
-        {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
-            let runbook = try Selfheal.write(Self.runbook, "said.yaml", in: folder)
-            let configuration = try Selfheal.write(Self.configuration, "selfheal.yaml", in: folder)
+        private static func afterOneRun(
+            _ body: (_ directory: String, _ words: [String]) async throws -> Void
+        ) async throws {
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            defer { try? FileManager.default.removeItem(atPath: directory) }
+            let runbook = try Selfheal.write(Self.runbook, "said.yaml", in: directory)
+            let configuration = try Selfheal.write(Self.configuration, "selfheal.yaml", in: directory)
             let run = try await Selfheal.run("run", runbook, "--param", "word=morning", "--config", configuration)
             try #require(run.status == 0, "\(run)")
             let name = try #require(run.output.split(separator: " ").first)
-            try await body(folder, ["replay", "\(name)", "--config", configuration])
+            try await body(directory, ["replay", "\(name)", "--config", configuration])
         }
 
         @Test func `replay ignores errors elsewhere in the configuration`() async throws {
@@ -77,8 +78,8 @@ extension IntegrationTests {
         @Test func `a changed runbook replays with the run's parameters until it needs unrecorded data`()
             async throws
         {
-            try await Self.afterOneRun { folder, words in
-                let same = try await Selfheal.run(words + ["--with", "\(folder)/said.yaml"])
+            try await Self.afterOneRun { directory, words in
+                let same = try await Selfheal.run(words + ["--with", "\(directory)/said.yaml"])
                 #expect(same.status == 0, "\(same)")
                 #expect(
                     same.output.contains("makes the same decisions in all 4 records; both end as succeeded"),
@@ -86,7 +87,7 @@ extension IntegrationTests {
                 )
 
                 let slower = Self.runbook.replacingOccurrences(of: "pause: 1s", with: "pause: 3s")
-                let path = try Selfheal.write(slower, "slower.yaml", in: folder)
+                let path = try Selfheal.write(slower, "slower.yaml", in: directory)
                 let parted = try await Selfheal.run(words + ["--with", path])
                 #expect(parted.status == 1, "\(parted)")
                 #expect(parted.output.contains("recorded  rest succeeded"), "\(parted)")
@@ -97,7 +98,9 @@ extension IntegrationTests {
                     "\(parted)"
                 )
 
-                let gap = try await Selfheal.run(words + ["--with", "\(folder)/said.yaml", "--param", "word=evening"])
+                let gap = try await Selfheal.run(
+                    words + ["--with", "\(directory)/said.yaml", "--param", "word=evening"]
+                )
                 #expect(gap.status == 1, "\(gap)")
                 #expect(
                     gap.output.contains(
@@ -109,34 +112,34 @@ extension IntegrationTests {
         }
 
         @Test func `a run that cannot be replayed is refused with the position and the fix`() async throws {
-            try await Self.afterOneRun { folder, words in
+            try await Self.afterOneRun { directory, words in
                 let unknown = try await Selfheal.run(["replay", "nope"] + words.dropFirst(2))
                 #expect(unknown.status == 1 && unknown.complaint.contains("no run 'nope'"), "\(unknown)")
 
-                let wrong = try Selfheal.write("runbook: wrong\n", "wrong.yaml", in: folder)
+                let wrong = try Selfheal.write("runbook: wrong\n", "wrong.yaml", in: directory)
                 let mistaken = try await Selfheal.run(words + ["--with", wrong])
                 #expect(
                     mistaken.status == 1 && mistaken.complaint.contains("wrong.yaml:1:1: error[RB0103]"),
                     "\(mistaken)"
                 )
 
-                let absent = try await Selfheal.run(words + ["--with", "\(folder)/absent.yaml"])
+                let absent = try await Selfheal.run(words + ["--with", "\(directory)/absent.yaml"])
                 #expect(absent.status == 2 && absent.complaint.contains("RB0100"), "\(absent)")
 
                 let lost = try await Selfheal.run(words + ["--param", "word=x"])
                 #expect(lost.status == 2 && lost.complaint.contains("--with FILE"), "\(lost)")
 
-                let stray = try await Selfheal.run(words + ["--with", "\(folder)/said.yaml", "--param", "wrod=x"])
+                let stray = try await Selfheal.run(words + ["--with", "\(directory)/said.yaml", "--param", "wrod=x"])
                 #expect(stray.status == 2 && stray.complaint.contains("has no parameter 'wrod'"), "\(stray)")
             }
         }
 
         @Test func `a run in progress is replayed as far as it is recorded`() async throws {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            defer { try? FileManager.default.removeItem(atPath: directory) }
             let text = Self.runbook.replacingOccurrences(of: "pause: 1s", with: "pause: 10m")
-            let runbook = try Selfheal.write(text, "said.yaml", in: folder)
-            let configuration = try Selfheal.write(Self.configuration, "selfheal.yaml", in: folder)
+            let runbook = try Selfheal.write(text, "said.yaml", in: directory)
+            let configuration = try Selfheal.write(Self.configuration, "selfheal.yaml", in: directory)
             let engine = try Running(["run", runbook, "--config", configuration])
             try await engine.says("▶ rest")
             let list = try await Selfheal.run("runs", "--format", "json", "--config", configuration)

@@ -50,23 +50,23 @@ extension IntegrationTests {
         }
 
         /// Returns the files below a directory that contain the secret, and the number of files searched.
-        private static func search(_ folder: String) throws -> (found: [String], looked: Int) {
-            var (found, looked) = ([String](), 0)
-            let files = try #require(FileManager.default.enumerator(atPath: folder))
+        private static func search(_ directory: String) throws -> (found: [String], healthChecked: Int) {
+            var (found, healthChecked) = ([String](), 0)
+            let files = try #require(FileManager.default.enumerator(atPath: directory))
             for case let name as String in files {
-                let path = "\(folder)/\(name)"
+                let path = "\(directory)/\(name)"
                 var status = stat()
                 guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
                     continue
                 }
-                looked += 1
+                healthChecked += 1
                 if Self.finds([UInt8](FileManager.default.contents(atPath: path) ?? Data()))
                     || Self.finds(Array(name.utf8))
                 {
                     found.append(path)
                 }
             }
-            return (found, looked)
+            return (found, healthChecked)
         }
 
         /// Returns the processes whose arguments contain the secret.
@@ -146,7 +146,7 @@ extension IntegrationTests {
                 }
             }
             defer { server.stop() }
-            let marker = "\(self.lab.folder)/planted-\(place)"
+            let marker = "\(self.lab.directory)/planted-\(place)"
             let file = "/tmp/selfheal-planted-\(UUID().uuidString.prefix(8))"
             try Data("\(Self.secret)\n".utf8).write(to: URL(filePath: file))
             defer { try? FileManager.default.removeItem(atPath: file) }
@@ -160,7 +160,7 @@ extension IntegrationTests {
                 place == "file" ? ["--param-file", "token=\(file)"] : ["--param", "token=${PLANTED_TOKEN}"]
             let environment = place == "file" ? [:] : ["PLANTED_TOKEN": Self.secret]
             let run = try Running(["run", runbook, "--config", configuration] + given, environment: environment)
-            let end = ContinuousClock.now + Selfheal.patience
+            let end = ContinuousClock.now + Selfheal.timeLimit
             let began = "\(marker).began"
             while (try? String(contentsOfFile: began, encoding: .utf8))?.isEmpty ?? true {
                 try #require(ContinuousClock.now < end)
@@ -198,10 +198,10 @@ extension IntegrationTests {
             #expect(outputs.contains { $0.contains("it is <secret>") })
 
             // This directory contains the store and its log, the hosts' receipts and logs, and the notices.
-            let (found, looked) = try Self.search(self.lab.folder)
+            let (found, healthChecked) = try Self.search(self.lab.directory)
             #expect(found == [])
-            #expect(looked > 20)
-            let files = try #require(FileManager.default.enumerator(atPath: self.lab.folder))
+            #expect(healthChecked > 20)
+            let files = try #require(FileManager.default.enumerator(atPath: self.lab.directory))
             let receipts = files.compactMap { $0 as? String }
             #expect(receipts.contains { $0.contains(".selfheal/effects/") && $0.hasSuffix("/status") })
             #expect(receipts.contains { $0.hasSuffix("selfheal.db-wal") || $0.hasSuffix("selfheal.db") })

@@ -8,7 +8,7 @@ import Testing
 /// Runs the `selfheal` binary as a process and captures its output and exit status.
 enum Selfheal {
     /// A timeout that only a failing test reaches.
-    static let patience = Duration.seconds(180)
+    static let timeLimit = Duration.seconds(180)
 
     /// The path of the binary, next to the test bundle from the same build.
     static let path: String = {
@@ -41,9 +41,9 @@ enum Selfheal {
     }
 
     /// Writes a file for one test and returns its path.
-    static func write(_ text: String, _ name: String, in folder: String) throws -> String {
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        let path = "\(folder)/\(name)"
+    static func write(_ text: String, _ name: String, in directory: String) throws -> String {
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        let path = "\(directory)/\(name)"
         try text.write(toFile: path, atomically: true, encoding: .utf8)
         return path
     }
@@ -157,11 +157,11 @@ final class Running: Sendable {
 
     private func wait(_ what: String, until isThere: @escaping @Sendable (borrowing State) -> Bool) async throws {
         let alarm = Task {
-            try await Task.sleep(for: Selfheal.patience)
+            try await Task.sleep(for: Selfheal.timeLimit)
             self.change { _ in }
         }
         defer { alarm.cancel() }
-        let end = ContinuousClock.now + Selfheal.patience
+        let end = ContinuousClock.now + Selfheal.timeLimit
         while true {
             // Read both under one lock, because the condition may become true between two reads.
             let now = self.state.withLock { state in

@@ -8,7 +8,7 @@ import Testing
 /// Direct access to the lab's ZooKeeper members, for situations that `lab break` does not offer.
 extension SharedLab {
     func path(_ file: String, on host: String) -> String {
-        "\(self.folder)/hosts/\(host)/\(file)"
+        "\(self.directory)/hosts/\(host)/\(file)"
     }
 
     func read(_ file: String, on host: String) throws -> String {
@@ -29,7 +29,7 @@ extension SharedLab {
         let commands = try hosts.map {
             try startProgram(
                 "/usr/bin/env",
-                ["--default-signal", "SELFHEAL_LAB_HOST=\($0)", "\(self.folder)/bin/service", name, verb]
+                ["--default-signal", "SELFHEAL_LAB_HOST=\($0)", "\(self.directory)/bin/service", name, verb]
             )
         }
         try #require(commands.map(waitForEnd).allSatisfy { $0 == 0 }, "\(name) \(verb) on \(hosts)")
@@ -64,7 +64,7 @@ extension SharedLab {
         configuration: String? = nil,
         until isDone: ([[String: Any]]) -> Bool = { _ in true }
     ) async throws -> [[String: Any]] {
-        let deadline = ContinuousClock.now + Selfheal.patience
+        let deadline = ContinuousClock.now + Selfheal.timeLimit
         let options = ["--timeout", "2", "--format", "json", "--config", configuration ?? self.configuration]
         while true {
             let probe = try await Selfheal.run(["probe", "zookeeper"] + hosts + options)

@@ -13,13 +13,13 @@ enum IntegrationTests {}
 struct SharedLab: Sendable {
     @TaskLocal static var current: SharedLab?
 
-    let folder: String
+    let directory: String
 
-    var configuration: String { "\(self.folder)/selfheal.yaml" }
+    var configuration: String { "\(self.directory)/selfheal.yaml" }
 
     /// The commands that the hosts have received.
     var ledger: [String] {
-        let text = (try? String(contentsOfFile: "\(self.folder)/ledger", encoding: .utf8)) ?? ""
+        let text = (try? String(contentsOfFile: "\(self.directory)/ledger", encoding: .utf8)) ?? ""
         return text.split(separator: "\n").map { line in
             line.split(separator: " ").dropFirst().joined(separator: " ")
         }
@@ -34,8 +34,8 @@ struct SharedLab: Sendable {
             try #require(text.contains(old), "the lab's configuration has no '\(old)':\n\(text)")
             text = text.replacingOccurrences(of: old, with: new)
         }
-        text = text.replacingOccurrences(of: "\(self.folder)/store", with: "\(self.folder)/store-\(name)")
-        return try Selfheal.write(text, "\(name).yaml", in: self.folder)
+        text = text.replacingOccurrences(of: "\(self.directory)/store", with: "\(self.directory)/store-\(name)")
+        return try Selfheal.write(text, "\(name).yaml", in: self.directory)
     }
 
     func runbook(_ name: String, _ steps: String, head: String = "") throws -> String {
@@ -52,7 +52,7 @@ struct SharedLab: Sendable {
             \(steps)
 
             """
-        return try Selfheal.write(text, "\(name).yaml", in: "\(self.folder)/runbooks")
+        return try Selfheal.write(text, "\(name).yaml", in: "\(self.directory)/runbooks")
     }
 }
 
@@ -63,18 +63,18 @@ struct LabTrait: SuiteTrait, TestScoping {
         testCase: Test.Case?,
         performing function: @concurrent @Sendable () async throws -> Void
     ) async throws {
-        let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-        let up = try await Selfheal.run("lab", "up", "--folder", folder)
+        let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+        let up = try await Selfheal.run("lab", "up", "--folder", directory)
         try #require(up.status == 0, "\(up)")
         do {
-            try await SharedLab.$current.withValue(SharedLab(folder: folder)) {
+            try await SharedLab.$current.withValue(SharedLab(directory: directory)) {
                 try await function()
             }
         } catch {
-            _ = try await Selfheal.run("lab", "down", "--folder", folder)
+            _ = try await Selfheal.run("lab", "down", "--folder", directory)
             throw error
         }
-        let down = try await Selfheal.run("lab", "down", "--folder", folder)
+        let down = try await Selfheal.run("lab", "down", "--folder", directory)
         #expect(down.status == 0, "\(down)")
     }
 }

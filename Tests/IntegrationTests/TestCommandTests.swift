@@ -28,30 +28,30 @@ extension IntegrationTests {
             """
         }
 
-        private static func inFolder(_ body: (String) async throws -> Void) async throws {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-            defer { try? FileManager.default.removeItem(atPath: folder) }
-            _ = try Selfheal.write(Self.runbook, "pause.yaml", in: folder)
-            try await body(folder)
+        private static func inDirectory(_ body: (String) async throws -> Void) async throws {
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+            defer { try? FileManager.default.removeItem(atPath: directory) }
+            _ = try Selfheal.write(Self.runbook, "pause.yaml", in: directory)
+            try await body(directory)
         }
 
         @Test func `passing, failing and invalid tests exit with 0, 1 and 2`() async throws {
-            try await Self.inFolder { folder in
-                let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
+            try await Self.inDirectory { directory in
+                let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: directory)
                 // The test file, its runbook and its directory all select the same tests.
-                for name in [path, "\(folder)/pause.yaml", folder] {
+                for name in [path, "\(directory)/pause.yaml", directory] {
                     let passed = try await Selfheal.run("test", "--strict", name)
                     #expect(passed.status == 0, "\(passed)")
                     #expect(passed.output.contains("1 of 1 cases passed, none failed"), "\(passed)")
                 }
-                _ = try Selfheal.write(Self.tests("failed"), "pause.test.yaml", in: folder)
-                let failed = try await Selfheal.run("test", "--junit", "\(folder)/report.xml", path)
+                _ = try Selfheal.write(Self.tests("failed"), "pause.test.yaml", in: directory)
+                let failed = try await Selfheal.run("test", "--junit", "\(directory)/report.xml", path)
                 #expect(failed.status == 1, "\(failed)")
                 #expect(failed.output.contains("expected the outcome failed, but it was succeeded"), "\(failed)")
-                let report = try String(contentsOfFile: "\(folder)/report.xml", encoding: .utf8)
+                let report = try String(contentsOfFile: "\(directory)/report.xml", encoding: .utf8)
                 #expect(report.contains("failures=\"1\""), "\(report)")
-                _ = try Selfheal.write(Self.tests("done"), "pause.test.yaml", in: folder)
+                _ = try Selfheal.write(Self.tests("done"), "pause.test.yaml", in: directory)
                 let wrong = try await Selfheal.run("test", path)
                 #expect(wrong.status == 2, "\(wrong)")
                 #expect(wrong.complaint.contains("pause.test.yaml:6:24: error[RB0603]"), "\(wrong)")
@@ -61,26 +61,26 @@ extension IntegrationTests {
         }
 
         @Test func `missing tests are a usage error with the path and the fix`() async throws {
-            try await Self.inFolder { folder in
-                let none = try await Selfheal.run("test", folder)
+            try await Self.inDirectory { directory in
+                let none = try await Selfheal.run("test", directory)
                 #expect(none.status == 2 && none.complaint.contains("no '*.test.yaml'"), "\(none)")
-                let beside = try await Selfheal.run("test", "\(folder)/pause.yaml")
+                let beside = try await Selfheal.run("test", "\(directory)/pause.yaml")
                 #expect(beside.status == 2 && beside.complaint.contains("pause.test.yaml' next to it"), "\(beside)")
-                let missing = try await Selfheal.run("test", "\(folder)/other.test.yaml")
+                let missing = try await Selfheal.run("test", "\(directory)/other.test.yaml")
                 #expect(missing.status == 2 && missing.complaint.contains("cannot be read"), "\(missing)")
                 let text = Self.tests("succeeded").replacing("pause.yaml", with: "puase.yaml")
-                let path = try Selfheal.write(text, "pause.test.yaml", in: folder)
+                let path = try Selfheal.write(text, "pause.test.yaml", in: directory)
                 let stray = try await Selfheal.run("test", path)
                 #expect(stray.status == 2 && stray.complaint.contains("error[RB0640]"), "\(stray)")
             }
         }
 
         @Test func `an uncovered transition fails only in strict mode`() async throws {
-            try await Self.inFolder { folder in
+            try await Self.inDirectory { directory in
                 let more =
                     Self.runbook + "on_failure:\n  - id: tell\n    notify: { channels: [oncall], message: alas }\n"
-                _ = try Selfheal.write(more, "pause.yaml", in: folder)
-                let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
+                _ = try Selfheal.write(more, "pause.yaml", in: directory)
+                let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: directory)
                 let lenient = try await Selfheal.run("test", path)
                 #expect(lenient.status == 0 && lenient.output.contains("1 transition is not covered"), "\(lenient)")
                 let strict = try await Selfheal.run("test", "--strict", path)
@@ -101,17 +101,17 @@ extension IntegrationTests {
         }
 
         @Test func `called runbooks and new test files are watched too`() async throws {
-            try await Self.inFolder { folder in
-                _ = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
+            try await Self.inDirectory { directory in
+                _ = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: directory)
                 let caller = Self.runbook.replacing("pause: 1s", with: "call: { runbook: inner.yaml }")
-                _ = try Selfheal.write(caller, "pause.yaml", in: folder)
+                _ = try Selfheal.write(caller, "pause.yaml", in: directory)
                 let inner = "runbook: inner\nsteps: [{ id: rest, pause: 1s }]\n"
-                _ = try Selfheal.write(inner, "inner.yaml", in: folder)
-                let life = try Running(["test", "--watch", "\(folder)"])
+                _ = try Selfheal.write(inner, "inner.yaml", in: directory)
+                let life = try Running(["test", "--watch", "\(directory)"])
                 try await life.says("watching 3 files")
-                _ = try Selfheal.write(inner + "# changed\n", "inner.yaml", in: folder)
+                _ = try Selfheal.write(inner + "# changed\n", "inner.yaml", in: directory)
                 try await life.says("watching 3 files", times: 2)
-                _ = try Selfheal.write(Self.tests("failed"), "more.test.yaml", in: folder)
+                _ = try Selfheal.write(Self.tests("failed"), "more.test.yaml", in: directory)
                 try await life.says("watching 4 files")
                 life.signal(SIGKILL)
                 #expect(try await life.end().output.contains("1 failed"))
@@ -119,12 +119,12 @@ extension IntegrationTests {
         }
 
         @Test func `tests are run again when the runbook changes`() async throws {
-            try await Self.inFolder { folder in
-                let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
+            try await Self.inDirectory { directory in
+                let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: directory)
                 let life = try Running(["test", "--watch", path])
                 try await life.says("watching 2 files")
                 let spoilt = Self.runbook.replacing("pause: 1s", with: "finish: { outcome: failed }")
-                _ = try Selfheal.write(spoilt, "pause.yaml", in: folder)
+                _ = try Selfheal.write(spoilt, "pause.yaml", in: directory)
                 try await life.says("watching 2 files", times: 2)
                 // The program inherits the starting thread's signal mask, which blocks every other signal.
                 life.signal(SIGKILL)
@@ -139,7 +139,7 @@ extension IntegrationTests {
 
 extension IntegrationTests {
     /// Tests `selfheal simulate --runs`.
-    @Suite struct ManyRehearsalTests {
+    @Suite struct RepeatedSimulationTests {
         private static let scenario = "examples/scenarios/quorum_down.yaml"
         private static let runbook = "runbooks/zookeeper_quorum_loss.yaml"
 
@@ -155,21 +155,24 @@ extension IntegrationTests {
         }
 
         @Test func `the output and the chart do not depend on the number of cores`() async throws {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+            defer { try? FileManager.default.removeItem(atPath: directory) }
             var seen: Set<String> = []
             for jobs in ["1", "2", "7"] {
                 let words = ["simulate", Self.runbook, "--scenario", Self.scenario, "--runs", "100"]
-                let outcome = try await Selfheal.run(words + ["--jobs", jobs, "--svg", "\(folder)/runs.svg"])
+                let outcome = try await Selfheal.run(words + ["--jobs", jobs, "--svg", "\(directory)/runs.svg"])
                 #expect(outcome.status == 0, "\(outcome)")
-                let picture = try String(contentsOfFile: "\(folder)/runs.svg", encoding: .utf8)
+                let picture = try String(contentsOfFile: "\(directory)/runs.svg", encoding: .utf8)
                 #expect(picture.contains(">P95 ") && picture.hasSuffix("</svg>\n"))
                 seen.insert(outcome.output + picture)
             }
             #expect(seen.count == 1)
             let nowhere = try await Selfheal.run(
-                ["simulate", Self.runbook, "--scenario", Self.scenario, "--runs", "2", "--svg", "\(folder)/none/x.svg"]
+                [
+                    "simulate", Self.runbook, "--scenario", Self.scenario, "--runs", "2", "--svg",
+                    "\(directory)/none/x.svg",
+                ]
             )
             #expect(nowhere.status == 2 && nowhere.complaint.contains("cannot be written"), "\(nowhere)")
         }

@@ -10,11 +10,11 @@ extension IntegrationTests {
     /// `make torture` runs a longer version.
     @Suite struct TortureTests {
         private func torture(_ arguments: String...) throws -> (status: Int32, text: String) {
-            let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
+            defer { try? FileManager.default.removeItem(atPath: directory) }
             let process = Process()
             process.executableURL = URL(fileURLWithPath: "\(Selfheal.repository)/scripts/torture")
-            process.arguments = arguments + ["--folder", folder, "--binary", Selfheal.path]
+            process.arguments = arguments + ["--folder", directory, "--binary", Selfheal.path]
             let output = Pipe()
             process.standardOutput = output
             process.standardError = output

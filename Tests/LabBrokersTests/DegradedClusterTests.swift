@@ -142,7 +142,10 @@ import Testing
         #expect(refusal?.description.contains("NodeExists") == true)
         #expect(await cluster.probe(1).brokers == 3)
         let longAgo = Date(timeIntervalSinceNow: -601)
-        try FileManager.default.setAttributes([.modificationDate: longAgo], ofItemAtPath: "\(cluster.folder)/3.session")
+        try FileManager.default.setAttributes(
+            [.modificationDate: longAgo],
+            ofItemAtPath: "\(cluster.directory)/3.session"
+        )
         try await cluster.wait { await cluster.probe(1).brokers == 2 }
         try cluster.start(3)
         #expect(await cluster.probe(3).serving == true)
@@ -182,7 +185,7 @@ import Testing
         for path in segments {
             try "records".write(toFile: path, atomically: true, encoding: .utf8)
         }
-        try "1\n".write(toFile: "\(cluster.folder)/orders.retention", atomically: true, encoding: .utf8)
+        try "1\n".write(toFile: "\(cluster.directory)/orders.retention", atomically: true, encoding: .utf8)
         try await cluster.wait { !segments.prefix(2).contains(where: FileManager.default.fileExists) }
         #expect(FileManager.default.fileExists(atPath: segments[2]))
     }

@@ -15,7 +15,7 @@ final class StandInCluster {
         let isOn = Atomic(true)
     }
 
-    let folder = "/tmp/selfheal-brokers-\(UUID().uuidString.prefix(8))"
+    let directory = "/tmp/selfheal-brokers-\(UUID().uuidString.prefix(8))"
     var brokers: [Int32: LabBroker] = [:]
     var controllers: [Int32: LabController] = [:]
     var timing = StandInSetting.Timing()
@@ -53,7 +53,7 @@ final class StandInCluster {
         for broker in self.brokers.values { broker.kill() }
         for controller in self.controllers.values { controller.stop() }
         self.zooKeeper.stop()
-        try? FileManager.default.removeItem(atPath: self.folder)
+        try? FileManager.default.removeItem(atPath: self.directory)
     }
 
     /// Brokers have the ids 1 to 3, and controllers 11 to 13.
@@ -65,11 +65,11 @@ final class StandInCluster {
         func places(_ ids: ClosedRange<Int32>) -> [Int32: KafkaListenerAddress] {
             Dictionary(uniqueKeysWithValues: ids.map { ($0, self.place($0)) })
         }
-        var setting = StandInSetting(id: id, clusterID: "c1", folder: self.folder, places: places(1...3))
+        var setting = StandInSetting(id: id, clusterID: "c1", directory: self.directory, places: places(1...3))
         setting.voters = self.isKRaft ? places(11...13) : [:]
         setting.zooKeepers = self.isKRaft ? [] : [KafkaListenerAddress(host: "127.0.0.1", port: self.zooKeeper.port)]
-        setting.logDirectories = ["a", "b"].map { "\(self.folder)/disks/\(id)/\($0)" }
-        setting.metadataDirectory = "\(self.folder)/disks/\(id)/metadata"
+        setting.logDirectories = ["a", "b"].map { "\(self.directory)/disks/\(id)/\($0)" }
+        setting.metadataDirectory = "\(self.directory)/disks/\(id)/metadata"
         setting.timing = self.timing
         return setting
     }

@@ -16,7 +16,7 @@ import Testing
         options.kafka = setup
         let error = await #expect(throws: LabError.self) { try await LabCluster.up(options) }
         #expect(error?.code == .badOption)
-        #expect(!Files.exists(options.folder))
+        #expect(!Files.exists(options.directory))
         return error?.message ?? ""
     }
 
@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test func `a directory that is not a usable distribution is refused with the reason`() async throws {
-        let home = Lab.newFolder
+        let home = Lab.newDirectory
         defer { try? Files.remove(home) }
         func reason() async -> String { await Self.refusal { $1.home = home } }
         #expect(await reason().hasPrefix("'\(home)' is not an unpacked Kafka distribution: No such file or directory"))
@@ -39,7 +39,7 @@ import Testing
         #expect(await reason().contains("it is not a directory"))
         try Files.remove(home)
         for path in [home, "\(home)/bin", "\(home)/libs"] {
-            try Files.makeFolder(path)
+            try Files.makeDirectory(path)
         }
         #expect(await reason().contains("bin/kafka-server-start.sh is missing"))
         for name in ["server-start", "run-class", "storage", "topics", "verifiable-producer", "console-consumer"] {
@@ -57,7 +57,7 @@ import Testing
         (setup.mode, setup.home, setup.hasSASL, setup.logDirectories, setup.minISR) = (.combined, "/opt/k", true, 2, 3)
         record.kafka = setup
         record.members = []
-        let layout = Layout(folder: "/tmp/lab")
+        let layout = Layout(directory: "/tmp/lab")
         let server = KafkaConfiguration(layout: layout, record: record, home: "/opt/k", java: "/usr/bin/java")
             .server(record.brokers[0], isBroker: true)
         let lines = server.split(separator: "\n")
@@ -74,9 +74,9 @@ import Testing
     }
 
     @Test func `the record of a lab from the first release is read`() throws {
-        let layout = Layout(folder: Lab.newFolder)
+        let layout = Layout(directory: Lab.newDirectory)
         try layout.claim()
-        defer { try? Files.remove(layout.folder) }
+        defer { try? Files.remove(layout.directory) }
         let text = """
             { "breaks": [], "clusterID": "CUaKB7RtgCgo-KiE_H9Yxa", "createdAt": "2026-12-26T03:42:08Z", "format": 1,
               "brokers": [{ "address": "127.0.223.11", "hostKey": "ssh-ed25519 AAAA", "name": "kafka1", "number": 1 }],

@@ -21,12 +21,12 @@ enum Lab {
     ]
 
     /// A timeout that only a failing test reaches.
-    static let patience: Duration = .seconds(120)
+    static let timeLimit: Duration = .seconds(120)
 
-    static var newFolder: String { "/tmp/selfheal-lab-test-\(UUID().uuidString.prefix(8))" }
+    static var newDirectory: String { "/tmp/selfheal-lab-test-\(UUID().uuidString.prefix(8))" }
 
     static var options: LabOptions {
-        var options = LabOptions(folder: Self.newFolder, standInCommand: Self.standIn)
+        var options = LabOptions(directory: Self.newDirectory, standInCommand: Self.standIn)
         options.brokers = 0
         options.seed = 7
         return options
@@ -40,25 +40,25 @@ enum Lab {
         do {
             try await body(cluster)
         } catch {
-            try await LabCluster.down(folder: options.folder)
+            try await LabCluster.down(directory: options.directory)
             throw error
         }
-        try await LabCluster.down(folder: options.folder)
-        #expect(Self.processes(of: options.folder) == [])
-        #expect(!Files.exists(options.folder))
+        try await LabCluster.down(directory: options.directory)
+        #expect(Self.processes(of: options.directory) == [])
+        #expect(!Files.exists(options.directory))
     }
 
     /// Waits until a process with these words in its command line runs on one of the hosts.
-    static func untilRunning(_ words: String, in folder: String) async throws {
-        try await Waiting.until("'\(words)' runs", within: Self.patience) {
-            let all = Self.processes(of: folder)
+    static func untilRunning(_ words: String, in directory: String) async throws {
+        try await Waiting.until("'\(words)' runs", within: Self.timeLimit) {
+            let all = Self.processes(of: directory)
             return all.contains { $0.contains(words) } ? .done : .notYet("\(all)")
         }
     }
 
     /// Returns the process ID and command line of each remaining process of a lab.
-    static func processes(of folder: String) -> [String] {
-        ProcessTable.read().ofLab(Layout(folder: folder)).map { entry in
+    static func processes(of directory: String) -> [String] {
+        ProcessTable.read().ofLab(Layout(directory: directory)).map { entry in
             "\(entry.identity.pid): " + (Files.readText("/proc/\(entry.identity.pid)/cmdline") ?? "")
         }
     }
@@ -69,14 +69,14 @@ extension LabCluster {
     func ssh(_ host: String, _ command: String) async throws -> ChildProcess.Outcome {
         try await ChildProcess.run(
             ["/usr/bin/ssh", "-F", self.sshConfigurationPath, "-o", "ConnectTimeout=120", host, command],
-            within: Lab.patience
+            within: Lab.timeLimit
         )
     }
 
     /// Waits until a member's `srvr` response satisfies the predicate.
     func wait(for name: String, _ what: String, _ isWanted: (MemberAnswer) -> Bool) async throws {
         let client = self.client(of: try self.host(name, among: self.members, called: "member"))
-        try await Waiting.until("\(name) \(what)", within: Lab.patience) { () async -> Waiting.Look in
+        try await Waiting.until("\(name) \(what)", within: Lab.timeLimit) { () async -> Waiting.Attempt in
             let answer = await client.ask()
             return isWanted(answer) ? .done : .notYet(answer.description)
         }
@@ -91,7 +91,7 @@ extension LabCluster {
         _ isWanted: (LabStatus) -> Bool = { _ in true }
     ) async throws -> LabStatus {
         var last: LabStatus?
-        try await Waiting.until("the lab is \(verdict)", within: Lab.patience) { () async -> Waiting.Look in
+        try await Waiting.until("the lab is \(verdict)", within: Lab.timeLimit) { () async -> Waiting.Attempt in
             last = try? await self.status()
             guard let last else {
                 return .notYet("no status")

@@ -74,7 +74,7 @@ extension LabTests {
             try await Lab.with { cluster in
                 let before = try await cluster.status()
                 async let login = cluster.ssh("zk3", "until [ -e $HOME/healed ]; do sleep 0.05; done; echo still here")
-                try await Lab.untilRunning("still here", in: cluster.folder)
+                try await Lab.untilRunning("still here", in: cluster.directory)
                 try await cluster.breakNow(.cut)
                 // The member keeps following or leading until the others have been silent for syncLimit ticks.
                 try await cluster.wait(for: "zk1", "notices") { $0 == .notServing }
@@ -121,7 +121,7 @@ extension LabTests {
                 try await cluster.wait(for: .degraded) { $0.members[0].disk?.verdict.word == "damaged" }
                 try await cluster.service(.zookeeper, "start", on: "zk1")
                 let process = try #require(cluster.process(.zookeeper, on: "zk1"))
-                #expect(process.waitUntilGone(until: .now + Lab.patience))
+                #expect(process.waitUntilGone(until: .now + Lab.timeLimit))
                 try await cluster.heal()
                 try await cluster.wait(for: .healthy)
             }

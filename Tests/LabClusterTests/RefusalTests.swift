@@ -22,42 +22,42 @@ import Testing
                 + "'/nowhere/jars/zookeeper.jar'; install with: apt-get install --no-install-recommends "
                 + "default-jre-headless openssh-server zookeeper"
         )
-        #expect(!Files.exists(options.folder))
+        #expect(!Files.exists(options.directory))
     }
 
     @Test func `a non-empty directory is neither used nor removed`() async throws {
         let options = Lab.options
-        try Files.makeFolder(options.folder)
-        try Files.write(options.folder + "/thesis.txt", "years of work\n")
+        try Files.makeDirectory(options.directory)
+        try Files.write(options.directory + "/thesis.txt", "years of work\n")
         for attempt in 0..<2 {
             let error = await #expect(throws: LabError.self) {
                 if attempt == 0 {
                     _ = try await LabCluster.up(options)
                 } else {
-                    _ = try await LabCluster.down(folder: options.folder)
+                    _ = try await LabCluster.down(directory: options.directory)
                 }
             }
-            #expect(error?.code == (attempt == 0 ? .folderTaken : .notALab))
+            #expect(error?.code == (attempt == 0 ? .directoryTaken : .notALab))
         }
-        #expect(Files.names(in: options.folder) == ["thesis.txt"])
-        #expect(throws: LabError.self) { try LabCluster.open(options.folder) }
-        try Files.remove(options.folder)
+        #expect(Files.names(in: options.directory) == ["thesis.txt"])
+        #expect(throws: LabError.self) { try LabCluster.open(options.directory) }
+        try Files.remove(options.directory)
     }
 
     @Test func `a file in place of the directory is refused`() async throws {
         let options = Lab.options
-        try Files.write(options.folder, "")
+        try Files.write(options.directory, "")
         let error = await #expect(throws: LabError.self) { try await LabCluster.up(options) }
-        #expect(error?.message == "'\(options.folder)' is not a directory; choose another one")
-        try Files.remove(options.folder)
+        #expect(error?.message == "'\(options.directory)' is not a directory; choose another one")
+        try Files.remove(options.directory)
     }
 
     @Test func `opening a missing lab fails`() throws {
-        let folder = Lab.newFolder
-        let error = #expect(throws: LabError.self) { try LabCluster.open(folder) }
+        let directory = Lab.newDirectory
+        let error = #expect(throws: LabError.self) { try LabCluster.open(directory) }
         #expect(
             error?.message
-                == "there is no lab in '\(folder)'; start one with 'selfheal lab up --folder \(folder)'"
+                == "there is no lab in '\(directory)'; start one with 'selfheal lab up --folder \(directory)'"
         )
     }
 
@@ -68,8 +68,8 @@ import Testing
         ("/tmp/lab", 4, 3, "3 or 5 members"),
         ("/tmp/lab", 3, 10, "be 0 to 9"),
     ])
-    func `an invalid option is refused`(folder: String, members: Int, brokers: Int, reason: String) async throws {
-        var options = LabOptions(folder: folder, standInCommand: Lab.standIn)
+    func `an invalid option is refused`(directory: String, members: Int, brokers: Int, reason: String) async throws {
+        var options = LabOptions(directory: directory, standInCommand: Lab.standIn)
         options.members = members
         options.brokers = brokers
         let error = await #expect(throws: LabError.self) { try await LabCluster.up(options) }

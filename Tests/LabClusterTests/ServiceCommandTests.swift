@@ -23,24 +23,24 @@ import Testing
     }
 
     static func with(daemon command: [String], _ body: (Host) async throws -> Void) async throws {
-        let host = Host(layout: Layout(folder: Lab.newFolder))
+        let host = Host(layout: Layout(directory: Lab.newDirectory))
         try host.layout.claim()
-        let folder = host.layout.host(host.name)
-        for path in [host.layout.hosts, host.layout.serviceFolder, folder.folder] + folder.all {
-            try Files.makeFolder(path)
+        let directory = host.layout.host(host.name)
+        for path in [host.layout.hosts, host.layout.serviceDirectory, directory.directory] + directory.all {
+            try Files.makeDirectory(path)
         }
         let text = ServiceCommand.text(layout: host.layout, programs: try Programs().resolved())
         try Files.write(host.layout.serviceCommand, text, mode: 0o700)
         let daemon = ServiceCommand.daemon(title: "A test", needs: [(command[0], "coreutils")], command: command)
-        try Files.write(folder.daemon(.kafka), daemon)
+        try Files.write(directory.daemon(.kafka), daemon)
         do {
             try await body(host)
         } catch {
-            try await LabCluster.down(folder: host.layout.folder)
+            try await LabCluster.down(directory: host.layout.directory)
             throw error
         }
-        try await LabCluster.down(folder: host.layout.folder)
-        #expect(Lab.processes(of: host.layout.folder) == [])
+        try await LabCluster.down(directory: host.layout.directory)
+        #expect(Lab.processes(of: host.layout.directory) == [])
     }
 
     @Test func `start, status, restart and stop work and are idempotent`() async throws {
@@ -73,7 +73,7 @@ import Testing
             }
             #expect(outcomes.allSatisfy { $0.exitStatus == 0 })
             #expect(outcomes.count { $0.output.contains("started") } == 1)
-            #expect(Lab.processes(of: host.layout.folder).count == 1)
+            #expect(Lab.processes(of: host.layout.directory).count == 1)
         }
     }
 

@@ -24,7 +24,7 @@ import Testing
     )
 
     @Test func `the engine's configuration lists every node, service and user`() {
-        let layout = Layout(folder: "/tmp/lab")
+        let layout = Layout(directory: "/tmp/lab")
         let text = EngineConfiguration(layout: layout, record: Self.record, unixUser: "ada").text
         #expect(
             text == """

@@ -85,15 +85,15 @@ import Testing
             #expect(
                 self.send(["jsonrpc": "2.0", "method": "textDocument/didOpen", "params": ["textDocument": item]]) == []
             )
-            return self.server.tellDiagnostics().first?["params"] ?? .null
+            return self.server.publishDiagnostics().first?["params"] ?? .null
         }
 
         /// Changes a document, and returns the diagnostics published for it or for another one.
-        mutating func change(_ changes: JSON, of uri: String = Self.uri, telling told: String? = nil) -> JSON {
+        mutating func change(_ changes: JSON, of uri: String = Self.uri, notifying notified: String? = nil) -> JSON {
             let parameters: JSON = ["textDocument": ["uri": .string(uri), "version": 2], "contentChanges": changes]
             #expect(self.send(["jsonrpc": "2.0", "method": "textDocument/didChange", "params": parameters]) == [])
-            return self.server.tellDiagnostics().map { $0["params"] ?? .null }
-                .first { $0["uri"]?.stringValue == told ?? uri } ?? .null
+            return self.server.publishDiagnostics().map { $0["params"] ?? .null }
+                .first { $0["uri"]?.stringValue == notified ?? uri } ?? .null
         }
 
         static func place(_ line: Int64, _ character: Int64) -> JSON {
@@ -139,21 +139,21 @@ import Testing
     func `the encoding is negotiated`(offered: [String], chosen: String) throws {
         var client = try Client()
         #expect(client.initialize(offered)["result"]?["capabilities"]?["positionEncoding"] == .string(chosen))
-        let told = client.open("runbook: mend\ntitle: \"é🙂\"\nsteps: [{ id: a, title: \"é🙂\", pause: x }]\n")
-        let start = told["diagnostics"]?[0]?["range"]?["start"]
+        let notified = client.open("runbook: mend\ntitle: \"é🙂\"\nsteps: [{ id: a, title: \"é🙂\", pause: x }]\n")
+        let start = notified["diagnostics"]?[0]?["range"]?["start"]
         // Before the name: é is one unit or two bytes, 🙂 two units or four bytes.
         let column: Int64 = chosen == "utf-8" ? 41 : 38
-        #expect(start == ["line": 2, "character": .int(column)], "\(told)")
+        #expect(start == ["line": 2, "character": .int(column)], "\(notified)")
     }
 
     @Test func `diagnostics are published only when a document is opened or changed`() throws {
         var client = try Client()
         _ = client.initialize()
-        let told = client.open(Self.text)
-        #expect(told["diagnostics"]?.arrayValue?.count == 1)
-        #expect(told["diagnostics"]?[0]?["code"] == "RB0201")
-        #expect(told["version"] == 1)
-        #expect(client.server.tellDiagnostics() == [])
+        let notified = client.open(Self.text)
+        #expect(notified["diagnostics"]?.arrayValue?.count == 1)
+        #expect(notified["diagnostics"]?[0]?["code"] == "RB0201")
+        #expect(notified["version"] == 1)
+        #expect(client.server.publishDiagnostics() == [])
         let range: JSON = ["start": ["line": 5, "character": 15], "end": ["line": 5, "character": 18]]
         let cured = client.change([["range": range, "text": "look"]])
         #expect(cured["diagnostics"]?.arrayValue?.contains { $0["code"] == "RB0201" } == false)
@@ -166,14 +166,14 @@ import Testing
         let first: JSON = ["start": ["line": 0, "character": 5], "end": ["line": 1, "character": 1]]
         let second: JSON = ["start": ["line": 0, "character": 0], "end": ["line": 0, "character": 0]]
         _ = client.change([["range": first, "text": "x\nrunbook"], ["range": second, "text": "é"]])
-        let told = client.change([
+        let notified = client.change([
             [
                 "range": ["start": ["line": 9, "character": 9], "end": ["line": 9, "character": 9]],
                 "text": "\nsteps: 1",
             ]
         ])
         // The document is now a runbook with two unknown keys and invalid steps.
-        #expect(told["diagnostics"]?.arrayValue?.isEmpty == false)
+        #expect(notified["diagnostics"]?.arrayValue?.isEmpty == false)
         let whole = client.change([["text": "a: 1\n"]])
         #expect(whole["diagnostics"] == [])
     }

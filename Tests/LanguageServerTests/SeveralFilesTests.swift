@@ -16,8 +16,8 @@ import Testing
         return client
     }
 
-    private static func messages(_ told: JSON) -> [String] {
-        (told["diagnostics"]?.arrayValue ?? []).compactMap { $0["message"]?.stringValue }
+    private static func messages(_ notified: JSON) -> [String] {
+        (notified["diagnostics"]?.arrayValue ?? []).compactMap { $0["message"]?.stringValue }
     }
 
     @Test func `a called runbook is found next to its caller`() throws {
@@ -38,7 +38,7 @@ import Testing
         let broken = client.change(
             [["text": "runbook: restart\nsteps: [{ id: rest, pause: late }]\n"]],
             of: Self.called,
-            telling: LanguageServerTests.Client.uri
+            notifying: LanguageServerTests.Client.uri
         )
         let message = try #require(Self.messages(broken).first)
         #expect(Self.messages(broken).count == 1)
@@ -51,7 +51,7 @@ import Testing
         let mended = client.change(
             [["text": "runbook: restart\nsteps: [{ id: rest, pause: 2s }]\n"]],
             of: Self.called,
-            telling: LanguageServerTests.Client.uri
+            notifying: LanguageServerTests.Client.uri
         )
         #expect(Self.messages(mended) == [])
     }
@@ -66,9 +66,9 @@ import Testing
     @Test(arguments: ["file:///a%20b/m%C3%BCll.yaml", "file:///a%2zb.yaml", "untitled:one", "file://", ""])
     func `a document may have any name`(uri: String) throws {
         var client = try Self.client()
-        let told = client.open(Self.caller.replacing("restart", with: "nowhere"), as: uri)
-        #expect(told["uri"] == .string(uri))
-        #expect(told["diagnostics"]?[0]?["code"] == "RB0241", "\(told)")
+        let notified = client.open(Self.caller.replacing("restart", with: "nowhere"), as: uri)
+        #expect(notified["uri"] == .string(uri))
+        #expect(notified["diagnostics"]?[0]?["code"] == "RB0241", "\(notified)")
     }
 
     @Test(arguments: [

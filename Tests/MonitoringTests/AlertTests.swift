@@ -48,8 +48,8 @@ import Testing
         AcceptedAlert(number: number, runbook: "heal", alert: alert, at: Instant(milliseconds: 0))
     }
 
-    private static func watching(_ plan: Plan, _ change: (inout MonitorSettings) -> Void = { _ in }) -> Watching {
-        Watching([plan], settings: Watching.settings(change))
+    private static func watching(_ plan: Plan, _ change: (inout MonitorSettings) -> Void = { _ in }) -> MonitorFixture {
+        MonitorFixture([plan], settings: MonitorFixture.settings(change))
     }
 
     @Test func `an alert starts its runbook at once, with its labels as parameters`() throws {
@@ -70,7 +70,7 @@ import Testing
         #expect(watching.answered.map(\.number) == [1, 2])
         #expect(watching.answered[0].text.contains("no label 'instance'"))
         #expect(watching.answered[1].text.contains("its label 'count' is not valid for the parameter 'count'"))
-        #expect(watching.told.count == 2)
+        #expect(watching.notified.count == 2)
     }
 
     @Test func `an alert that no runbook watches is eventually dropped`() throws {
@@ -108,7 +108,7 @@ import Testing
         #expect(watching.launches.count == 5)
         #expect(watching.machine.waitingAlerts == 1_995)
         #expect(watching.decision()?.reason.contains("the overall rate limit is 5") == true)
-        #expect(watching.told.count == 1, "\(watching.told)")
+        #expect(watching.notified.count == 1, "\(watching.notified)")
         watching.wait(.minutes(61))
         #expect(watching.launches.count == 10)
     }
@@ -131,7 +131,7 @@ import Testing
         watching.send(.resolved([one, two], at: watching.now))
         #expect(watching.machine.waitingAlerts == 0)
         #expect(watching.notes.contains(.cleared("run-1", one.text)))
-        #expect(watching.told.contains { $0.contains("resolved") })
+        #expect(watching.notified.contains { $0.contains("resolved") })
         watching.end(1)
         watching.wait(.minutes(90))
         #expect(watching.launches.count == 1)
@@ -146,7 +146,7 @@ import Testing
     }
 
     @Test func `an alert queued before a restart starts its run afterwards`() throws {
-        let watching = Watching([try Self.plan()], alerts: [Self.accepted(4, Self.alert("k1"))])
+        let watching = MonitorFixture([try Self.plan()], alerts: [Self.accepted(4, Self.alert("k1"))])
         #expect(watching.launches.map(\.alert?.number) == [4])
     }
 

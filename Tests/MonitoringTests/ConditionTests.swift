@@ -27,7 +27,7 @@ import Testing
         return plan
     }
 
-    private static func watching(_ trigger: Int) throws -> Watching {
+    private static func watching(_ trigger: Int) throws -> MonitorFixture {
         let nodes = ["kafka1", "kafka2", "kafka3", "kafka4", "zk1", "zk2", "zk3"].map { name in
             var node = Node(
                 name: NodeName(name),
@@ -38,8 +38,8 @@ import Testing
             return node
         }
         let inventory = Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
-        let settings = Watching.settings { $0.panicThreshold = 100 }
-        return Watching([try self.plan(trigger: trigger)], inventory: inventory, settings: settings)
+        let settings = MonitorFixture.settings { $0.panicThreshold = 100 }
+        return MonitorFixture([try self.plan(trigger: trigger)], inventory: inventory, settings: settings)
     }
 
     @Test func `a condition must hold for its duration`() throws {
@@ -117,7 +117,7 @@ import Testing
             steps: [{ id: done, finish: { outcome: succeeded } }]
             """
         )
-        var watching = Watching([plan])
+        var watching = MonitorFixture([plan])
         watching.wait(.seconds(30))
         for number in 1...3 {
             let labels = ["instance": "n\(number)"]

@@ -26,7 +26,7 @@ import Testing
 
     private static func machine(voting: Vote.Decision?) throws -> RunMachine {
         let plan = try PlanFixture.plan(self.text)
-            .asking([.role("on_call")], for: .minutes(5), telling: ["oncall"], because: "May it? ${{ 1 + 1 }}")
+            .asking([.role("on_call")], for: .minutes(5), notifying: ["oncall"], because: "May it? ${{ 1 + 1 }}")
         let inventory = PlanFixture.inventory()
         var machine = RunMachine(
             binding: RunBinding(run: "r", plan: plan, parameters: [:], inventory: inventory, requestedBy: "selfheal")
@@ -46,7 +46,7 @@ import Testing
 
     @Test(arguments: ["${{\u{301}", "\u{600}${{", "$${{ a }}", "$$${{${{"])
     func `a label stays literal text in the approval message, even when parsed again`(label: String) throws {
-        let plan = try PlanFixture.plan(Self.text).asking([.role("a")], for: .minutes(5), telling: [], because: label)
+        let plan = try PlanFixture.plan(Self.text).asking([.role("a")], for: .minutes(5), notifying: [], because: label)
         guard case .approve(let gate) = plan[Plan.main].states[0].action else {
             Issue.record("nobody is asked")
             return
@@ -67,19 +67,21 @@ import Testing
 
 @Suite struct ObstacleTests {
     @Test func `a runbook that cannot be started or approved is not watched`() throws {
-        let settings = Watching.settings()
-        let nobody = Watching.settings { $0.askFrom = [] }
-        #expect(try Watching.plan().obstacleToWatching(nobody) == nil)
-        #expect(try Watching.plan(autonomy: "approve").obstacleToWatching(settings) == nil)
-        #expect(try Watching.plan(autonomy: "approve").obstacleToWatching(nobody)?.contains("needs approvers") == true)
+        let settings = MonitorFixture.settings()
+        let nobody = MonitorFixture.settings { $0.entryApprovers = [] }
+        #expect(try MonitorFixture.plan().monitoringObstacle(nobody) == nil)
+        #expect(try MonitorFixture.plan(autonomy: "approve").monitoringObstacle(settings) == nil)
+        #expect(
+            try MonitorFixture.plan(autonomy: "approve").monitoringObstacle(nobody)?.contains("needs approvers") == true
+        )
         // The checker rejects such runbooks, but a plan may predate that rule.
-        var asking = try Watching.plan()
+        var asking = try MonitorFixture.plan()
         asking.parameters = [PlanParameter(name: "depth", kind: .int, defaultValue: nil, description: nil)]
-        #expect(asking.obstacleToWatching(settings)?.contains("'depth' has no default") == true)
-        var secret = try Watching.plan()
+        #expect(asking.monitoringObstacle(settings)?.contains("'depth' has no default") == true)
+        var secret = try MonitorFixture.plan()
         secret.parameters = [PlanParameter(name: "token", kind: .secret, defaultValue: nil, description: nil)]
-        #expect(secret.obstacleToWatching(settings)?.contains("'token' is a secret") == true)
+        #expect(secret.monitoringObstacle(settings)?.contains("'token' is a secret") == true)
         let untriggered = try PlanFixture.plan("runbook: a\nsteps: [{ id: done, finish: { outcome: succeeded } }]")
-        #expect(untriggered.obstacleToWatching(settings)?.contains("'triggers:'") == true)
+        #expect(untriggered.monitoringObstacle(settings)?.contains("'triggers:'") == true)
     }
 }

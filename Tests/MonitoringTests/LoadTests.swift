@@ -10,16 +10,16 @@ import Testing
 @Suite struct LoadTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
 
-    private static func watching(unless: LoadRule.Reading? = nil) throws -> Watching {
+    private static func watching(unless: LoadRule.Reading? = nil) throws -> MonitorFixture {
         let loads = [LoadRule.Reading(query: "busy", above: 80), LoadRule.Reading("memory", query: "full", above: 90)]
-        return Watching(
-            [try Watching.plan()],
-            settings: Watching.settings { $0.load = LoadRule(url: "http://p", loads: loads, unless: unless) }
+        return MonitorFixture(
+            [try MonitorFixture.plan()],
+            settings: MonitorFixture.settings { $0.load = LoadRule(url: "http://p", loads: loads, unless: unless) }
         )
     }
 
     /// Reports the load repeatedly, as the daemon does.
-    private func wait(_ watching: inout Watching, load: Double?, memory: Double = 0, critical: Double? = nil) {
+    private func wait(_ watching: inout MonitorFixture, load: Double?, memory: Double = 0, critical: Double? = nil) {
         let answers = ["busy": load, "full": memory, "bad": critical].mapValues { number in
             number.map(LoadReading.Answer.number) ?? .problem("timed out")
         }
@@ -67,7 +67,7 @@ import Testing
     }
 
     @Test func `a runbook whose tests fail requires approval, with the reason`() throws {
-        var watching = Watching([try Watching.plan()], objection: "its test 'a' fails")
+        var watching = MonitorFixture([try MonitorFixture.plan()], objection: "its test 'a' fails")
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
         #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "may_it_start")

@@ -12,7 +12,7 @@ import Testing
     private static let down: [String: Fact] = ["serving": .bool(false)]
 
     private static func locking(_ name: String, autonomy: String = "automatic") throws -> Plan {
-        try Watching.plan(name, autonomy: autonomy, head: "mass_failure: true\nlocks: [cluster]")
+        try MonitorFixture.plan(name, autonomy: autonomy, head: "mass_failure: true\nlocks: [cluster]")
     }
 
     private static func answering(_ name: String) throws -> Plan {
@@ -38,26 +38,26 @@ import Testing
     @Test func `an alert stays queued while its lock is taken, and a notification is sent`()
         throws
     {
-        var watching = Watching(
+        var watching = MonitorFixture(
             [try Self.answering("first"), try Self.answering("second")],
-            settings: Watching.settings { $0.alertExpiry = .minutes(120) }
+            settings: MonitorFixture.settings { $0.alertExpiry = .minutes(120) }
         )
         watching.send(.alerted([Self.alert(1, for: "first"), Self.alert(2, for: "second")], at: watching.now))
         #expect(watching.launches.map(\.plan.runbook) == ["first"])
         #expect(watching.machine.waitingAlerts == 1)
         let reason = watching.decision(on: "second")?.reason ?? ""
         #expect(reason.contains("run run-1 of 'first' holds the lock 'cluster'"), "\(reason)")
-        #expect(watching.told.count == 1)
+        #expect(watching.notified.count == 1)
         watching.wait(.minutes(30))
-        #expect(watching.told.count == 1)
+        #expect(watching.notified.count == 1)
         watching.wait(.minutes(40))
-        #expect(watching.told.count == 2, "what takes long is told again")
+        #expect(watching.notified.count == 2, "what takes long is told again")
         watching.end(1)
         #expect(watching.launches.map(\.plan.runbook) == ["first", "second"])
     }
 
     @Test func `a condition starts its run when the lock is released`() throws {
-        var watching = Watching([try Self.locking("first"), try Self.locking("second")])
+        var watching = MonitorFixture([try Self.locking("first"), try Self.locking("second")])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(2))
         #expect(watching.launches.map(\.plan.runbook) == ["first"])
@@ -67,7 +67,7 @@ import Testing
     }
 
     @Test func `a run at its entry gate holds no locks`() throws {
-        var watching = Watching([try Self.locking("slow", autonomy: "approve"), try Self.answering("quick")])
+        var watching = MonitorFixture([try Self.locking("slow", autonomy: "approve"), try Self.answering("quick")])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
         #expect(watching.launches.map(\.plan.runbook) == ["slow"])
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test func `a manual run takes its locks too`() throws {
-        var watching = Watching([try Self.locking("heal")])
+        var watching = MonitorFixture([try Self.locking("heal")])
         watching.send(
             .asked("hers", runbook: "other", by: "ada", isAnyway: false, locks: ["cluster"], at: watching.now)
         )

@@ -19,10 +19,10 @@ import Testing
         )
     }
 
-    private static func watching(_ windows: [MaintenanceWindow], at moment: Instant) throws -> Watching {
-        Watching(
-            [try Watching.plan(trigger: "for: 0s")],
-            settings: Watching.settings { $0.maintenance = windows },
+    private static func watching(_ windows: [MaintenanceWindow], at moment: Instant) throws -> MonitorFixture {
+        MonitorFixture(
+            [try MonitorFixture.plan(trigger: "for: 0s")],
+            settings: MonitorFixture.settings { $0.maintenance = windows },
             at: moment
         )
     }
@@ -40,7 +40,7 @@ import Testing
         let text = "maintenance window until 1970-01-01 03:00 (UTC), "
         #expect(watching.decision()?.reason.contains(text) == true)
         #expect(watching.decision()?.reason.hasSuffix(" left: new kernels") == true)
-        #expect(watching.told.count == 1)
+        #expect(watching.notified.count == 1)
         watching.wait(.minutes(61))
         #expect(watching.launches.count == 1)
     }
@@ -108,24 +108,24 @@ import Testing
     // MARK: Heartbeat
 
     @Test func `heartbeats are sent at the configured interval`() throws {
-        var watching = Watching([], settings: Watching.settings { $0.heartbeat = .minutes(60) })
+        var watching = MonitorFixture([], settings: MonitorFixture.settings { $0.heartbeat = .minutes(60) })
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(59))
-        #expect(watching.told.isEmpty)
+        #expect(watching.notified.isEmpty)
         watching.wait(.minutes(121))
-        #expect(watching.told.count == 3)
+        #expect(watching.notified.count == 3)
         #expect(
-            watching.told.first
+            watching.notified.first
                 == "Heartbeat: monitoring 3 nodes (2 up, 1 down, 0 unknown). Triggered runs since the last heartbeat: 0. "
                 + "Next heartbeat in 1h."
         )
-        watching.reconfigure([], settings: Watching.settings())
+        watching.reconfigure([], settings: MonitorFixture.settings())
         watching.wait(.minutes(180))
-        #expect(watching.told.count == 3)
+        #expect(watching.notified.count == 3)
     }
 
     @Test func `a round is complete when every node has answered once more`() throws {
-        var watching = Watching([], nodes: 5)
+        var watching = MonitorFixture([], nodes: 5)
         watching.wait(.seconds(7))
         #expect(watching.machine.lastRound == nil)
         watching.wait(.seconds(2))
@@ -137,9 +137,9 @@ import Testing
     // MARK: Flapping
 
     @Test func `a flapping node counts as unknown until it is stable, and is logged once`() throws {
-        var watching = Watching(
-            [try Watching.plan(trigger: "for: 60s")],
-            settings: Watching.settings { settings in
+        var watching = MonitorFixture(
+            [try MonitorFixture.plan(trigger: "for: 60s")],
+            settings: MonitorFixture.settings { settings in
                 settings.downAfter = 1
                 settings.upAfter = 1
                 settings.flapChanges = 4
@@ -154,7 +154,7 @@ import Testing
         #expect(watching.machine.flappingNodes == ["n2"])
         let text = "n2 is flapping: its health changed more than 4 times within 10m"
         #expect(watching.notes.filter { if case .flapping = $0 { true } else { false } } == [.flapping("n2", text)])
-        #expect(watching.told.count == 1)
+        #expect(watching.notified.count == 1)
         watching.answer(Self.down, from: "n2")
         watching.wait(.seconds(120))
         #expect(watching.launches.isEmpty)
@@ -168,9 +168,9 @@ import Testing
     }
 
     @Test func `another node that is down is fixed while one flaps`() throws {
-        var watching = Watching(
-            [try Watching.plan(trigger: "for: 60s")],
-            settings: Watching.settings { settings in
+        var watching = MonitorFixture(
+            [try MonitorFixture.plan(trigger: "for: 60s")],
+            settings: MonitorFixture.settings { settings in
                 settings.downAfter = 1
                 settings.upAfter = 1
             }
@@ -188,7 +188,7 @@ import Testing
     }
 
     @Test func `infrequent changes are not flapping`() throws {
-        var watching = Watching([], settings: Watching.settings { $0.downAfter = 1 })
+        var watching = MonitorFixture([], settings: MonitorFixture.settings { $0.downAfter = 1 })
         for round in 0..<20 {
             watching.answer(round % 2 == 0 ? Self.down : ["serving": .bool(true)], from: "n2")
             watching.wait(.minutes(4))
@@ -201,7 +201,7 @@ import Testing
         watching.send(.clockWasSet(ahead: .minutes(90), at: watching.now))
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(29))
-        #expect(watching.launches.isEmpty && watching.told.first?.contains("set forward by 1h30m") == true)
+        #expect(watching.launches.isEmpty && watching.notified.first?.contains("set forward by 1h30m") == true)
         watching.wait(.minutes(2))
         #expect(watching.launches.count == 1)
     }

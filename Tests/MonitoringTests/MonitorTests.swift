@@ -31,7 +31,7 @@ import Testing
             ),
         ]
         let inventory = Inventory(clusterName: "c", clusterID: "", nodes: [node], services: [])
-        let settings = Watching.settings()
+        let settings = MonitorFixture.settings()
         let plan = try PlanFixture.plan(
             """
             runbook: heal
@@ -51,51 +51,55 @@ import Testing
         return machine
     }
 
-    private static func look(
+    private static func healthCheck(
         _ machine: inout MonitorMachine,
         _ monitor: String,
         _ facts: [String: Fact],
         at second: Int64
     ) -> [MonitorEffect] {
         machine.handle(
-            .looked([ProbeReport(target: "n1", facts: facts)], by: monitor, at: Instant(milliseconds: second * 1_000))
+            .healthChecked(
+                [ProbeReport(target: "n1", facts: facts)],
+                by: monitor,
+                at: Instant(milliseconds: second * 1_000)
+            )
         )
     }
 
     @Test func `each monitor has its own interval and at most one probe in flight`() throws {
         var machine = try Self.machine()
         // The first round of probes was issued at startup.
-        _ = Self.look(&machine, "page", Self.up, at: 0)
-        var looks: [(String, Int64)] = []
+        _ = Self.healthCheck(&machine, "page", Self.up, at: 0)
+        var healthChecks: [(String, Int64)] = []
         for second in Int64(0)...60 {
             for effect in machine.handle(.clockReached(at: Instant(milliseconds: second * 1_000))) {
-                if case .look(_, let monitor) = effect {
-                    looks.append((monitor, second))
+                if case .healthCheck(_, let monitor) = effect {
+                    healthChecks.append((monitor, second))
                     // The socket does not answer for half a minute.
                     if monitor == "page" || second > 30 {
-                        _ = Self.look(&machine, monitor, Self.up, at: second)
+                        _ = Self.healthCheck(&machine, monitor, Self.up, at: second)
                     }
                 }
             }
             if second == 30 {
-                _ = Self.look(&machine, "socket", Self.silent, at: second)
+                _ = Self.healthCheck(&machine, "socket", Self.silent, at: second)
             }
         }
-        #expect(looks.filter { $0.0 == "page" }.map(\.1) == [30, 60])
-        #expect(looks.filter { $0.0 == "socket" }.map(\.1) == [40, 50, 60])
+        #expect(healthChecks.filter { $0.0 == "page" }.map(\.1) == [30, 60])
+        #expect(healthChecks.filter { $0.0 == "socket" }.map(\.1) == [40, 50, 60])
     }
 
     @Test func `one monitor marks the node down after reaching its own threshold`() throws {
         var machine = try Self.machine()
-        _ = Self.look(&machine, "socket", Self.up, at: 1)
-        #expect(machine.health(of: "n1") == nil && !machine.hasSeenAll)
-        _ = Self.look(&machine, "page", Self.up, at: 2)
-        #expect(machine.health(of: "n1") == .up && machine.hasSeenAll)
-        _ = Self.look(&machine, "page", Self.down, at: 30)
+        _ = Self.healthCheck(&machine, "socket", Self.up, at: 1)
+        #expect(machine.health(of: "n1") == nil && !machine.hasProbedAllNodes)
+        _ = Self.healthCheck(&machine, "page", Self.up, at: 2)
+        #expect(machine.health(of: "n1") == .up && machine.hasProbedAllNodes)
+        _ = Self.healthCheck(&machine, "page", Self.down, at: 30)
         // Results from other monitors in between count neither for nor against this one.
-        _ = Self.look(&machine, "socket", Self.up, at: 31)
+        _ = Self.healthCheck(&machine, "socket", Self.up, at: 31)
         #expect(machine.health(of: "n1") == .up)
-        let effects = Self.look(&machine, "page", Self.down, at: 60)
+        let effects = Self.healthCheck(&machine, "page", Self.down, at: 60)
         #expect(machine.health(of: "n1") == .down)
         #expect(effects.contains(.note(.health("n1", .down, problem: "page: status 503"))))
         #expect(effects.contains { if case .start = $0 { true } else { false } })
@@ -107,20 +111,20 @@ import Testing
         health: HealthModel.Health
     ) throws {
         var machine = try Self.machine(optional: isOptional)
-        _ = Self.look(&machine, "page", Self.silent, at: 1)
-        _ = Self.look(&machine, "socket", Self.up, at: 2)
+        _ = Self.healthCheck(&machine, "page", Self.silent, at: 1)
+        _ = Self.healthCheck(&machine, "socket", Self.up, at: 2)
         #expect(machine.health(of: "n1") == health)
     }
 
     @Test func `a result is valid until the next one is overdue`() throws {
         var machine = try Self.machine(condition: "nodes.exists(n, !n.serving)")
-        _ = Self.look(&machine, "page", Self.up, at: 0)
+        _ = Self.healthCheck(&machine, "page", Self.up, at: 0)
         for second in stride(from: Int64(0), through: 90, by: 10) {
-            _ = Self.look(&machine, "socket", Self.up, at: second)
+            _ = Self.healthCheck(&machine, "socket", Self.up, at: second)
         }
         #expect(machine.decision(on: "heal")?.kind == .quiet)
         // Three intervals and the timeout have passed.
-        _ = Self.look(&machine, "socket", Self.up, at: 92)
+        _ = Self.healthCheck(&machine, "socket", Self.up, at: 92)
         let decision = try #require(machine.decision(on: "heal"))
         #expect(decision.kind == .unknown)
         #expect(decision.reason.contains("page: the last probe result is "), "\(decision.reason)")
@@ -128,20 +132,20 @@ import Testing
 
     @Test func `a removed monitor no longer counts`() throws {
         var machine = try Self.machine()
-        _ = Self.look(&machine, "socket", Self.up, at: 1)
-        _ = Self.look(&machine, "page", Self.down, at: 1)
+        _ = Self.healthCheck(&machine, "socket", Self.up, at: 1)
+        _ = Self.healthCheck(&machine, "page", Self.down, at: 1)
         #expect(machine.health(of: "n1") == .down)
         var node = Node(name: "n1", host: "n1", roles: ["node"])
         node.monitor = .tcp(port: "app")
         node.monitors = [NodeMonitor(name: "socket", probe: .tcp(port: "app"))]
         let inventory = Inventory(clusterName: "c", clusterID: "", nodes: [node], services: [])
         _ = machine.reconfigure(
-            settings: Watching.settings(),
+            settings: MonitorFixture.settings(),
             inventory: inventory,
             runbooks: [],
             at: Instant(milliseconds: 5_000)
         )
-        _ = Self.look(&machine, "socket", Self.up, at: 11)
+        _ = Self.healthCheck(&machine, "socket", Self.up, at: 11)
         #expect(machine.health(of: "n1") == .up)
     }
 }

@@ -16,7 +16,7 @@ import Testing
         _ labels: String...,
         head: String = Self.targets,
         step: String = Self.probe
-    ) throws -> Watching {
+    ) throws -> MonitorFixture {
         let nodes = [
             ("kafka1", "k1.example.com", "broker", 9092), ("kafka2", "2001:db8::2", "broker", 9092),
             ("kafka3", "10.0.0.3", "broker", 9092), ("zk3", "10.0.0.3", "member", 2181),
@@ -42,7 +42,7 @@ import Testing
             let alert = Alert(kind: .alert, name: "Down", labels: ["instance": label], isFiring: true, began: "t")
             return AcceptedAlert(number: Int64(number), runbook: "heal", alert: alert, at: Instant(milliseconds: 0))
         }
-        var watching = Watching(
+        var watching = MonitorFixture(
             [plan],
             inventory: Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
         )
@@ -66,7 +66,7 @@ import Testing
     func `a label that selects no single node is refused and reported`(label: String, words: String) throws {
         let watching = try Self.watching(label)
         #expect(watching.launches.isEmpty)
-        #expect(watching.told.map { $0.contains("its label 'instance' (\(label)) \(words)") } == [true])
+        #expect(watching.notified.map { $0.contains("its label 'instance' (\(label)) \(words)") } == [true])
     }
 
     @Test func `the role of the target decides between nodes on one host`() throws {

@@ -35,7 +35,7 @@ import Testing
         return AcceptedAlert(number: number, runbook: "heal", alert: alert, at: Instant(milliseconds: 0))
     }
 
-    private static func withdrawn(_ watching: Watching) -> [RunID] {
+    private static func withdrawn(_ watching: MonitorFixture) -> [RunID] {
         watching.notes.compactMap { if case .withdrawn(let run, _) = $0 { run } else { nil } }
     }
 
@@ -43,13 +43,13 @@ import Testing
         let alerts = [
             Self.accepted(1, "silenced"), Self.accepted(2, "firing"), Self.accepted(3, "hook", kind: .webhook),
         ]
-        var watching = Watching([try Self.plan()], alerts: alerts, freeze: Self.freeze)
+        var watching = MonitorFixture([try Self.plan()], alerts: alerts, freeze: Self.freeze)
         watching.wait(.minutes(29))
         #expect(watching.machine.waitingAlerts == 3)
         watching.send(.repeated([alerts[1].alert], at: watching.now))
         watching.wait(.minutes(2))
         #expect(watching.notes.contains { if case .expired([1], "heal", _) = $0 { true } else { false } })
-        #expect(watching.told.contains { $0.contains("what=silenced) expired while waiting") })
+        #expect(watching.notified.contains { $0.contains("what=silenced) expired while waiting") })
         watching.send(.thawed(by: "ada", at: watching.now))
         #expect(watching.launches.map(\.alert?.number) == [2, 3])
     }
@@ -57,7 +57,7 @@ import Testing
     @Test func `an alert expires at its endsAt`() throws {
         var alert = Self.accepted(1, "a")
         alert.alert.validFor = .minutes(4)
-        var watching = Watching([try Self.plan()], alerts: [alert], freeze: Self.freeze)
+        var watching = MonitorFixture([try Self.plan()], alerts: [alert], freeze: Self.freeze)
         watching.wait(.minutes(4))
         #expect(watching.machine.waitingAlerts == 0)
     }
@@ -66,14 +66,14 @@ import Testing
         var repeated = Self.accepted(2, "b")
         repeated.lastSeen = Instant(milliseconds: 3_500_000)
         let alerts = [Self.accepted(1, "a"), repeated]
-        let watching = Watching([try Self.plan()], alerts: alerts, at: Instant(milliseconds: 3_600_000))
+        let watching = MonitorFixture([try Self.plan()], alerts: alerts, at: Instant(milliseconds: 3_600_000))
         #expect(watching.launches.map(\.alert?.number) == [2])
     }
 
     @Test(arguments: [true, false])
     func `a run that awaits approval is withdrawn when its alert resolves`(isGateOpen: Bool) throws {
         let alert = Self.accepted(1, "a")
-        var watching = Watching([try Self.plan("approve")], alerts: [alert])
+        var watching = MonitorFixture([try Self.plan("approve")], alerts: [alert])
         let events: [MonitorEvent] = [
             .runWaits("run-1", true, at: watching.now), .resolved([alert.alert], at: watching.now),
         ]
@@ -87,7 +87,7 @@ import Testing
 
     @Test func `a run for two alerts is withdrawn only when both have resolved`() throws {
         let alerts = [Self.accepted(1, "a"), Self.accepted(2, "a", job: "b")]
-        var watching = Watching([try Self.plan("approve")], alerts: alerts)
+        var watching = MonitorFixture([try Self.plan("approve")], alerts: alerts)
         watching.send(.runWaits("run-1", true, at: watching.now))
         watching.send(.resolved([alerts[0].alert], at: watching.now))
         #expect(Self.withdrawn(watching) == [])
@@ -97,7 +97,7 @@ import Testing
 
     @Test func `an approved run continues when its alert resolves, which is logged once`() throws {
         let alert = Self.accepted(1, "a")
-        var watching = Watching([try Self.plan("approve")], alerts: [alert])
+        var watching = MonitorFixture([try Self.plan("approve")], alerts: [alert])
         watching.send(.runWaits("run-1", true, at: watching.now))
         watching.send(.runWaits("run-1", false, at: watching.now))
         watching.send(.runWaits("run-1", true, at: watching.now))

@@ -135,12 +135,12 @@ import Testing
     }
 
     @Test func `a file channel is checked without creating the file`() async throws {
-        try await withWorld { transfer, folder in
+        try await withWorld { transfer, directory in
             for (path, result) in [("/new", "passed: "), ("/absent/new", "failed: "), ("", "failed: ")] {
-                let check = try await Self.check(.file(path: folder + path), transfer)
+                let check = try await Self.check(.file(path: directory + path), transfer)
                 #expect(check.hasPrefix(result), "\(check)")
             }
-            let files = try FileManager.default.contentsOfDirectory(atPath: folder)
+            let files = try FileManager.default.contentsOfDirectory(atPath: directory)
             #expect(files == [])
         }
     }

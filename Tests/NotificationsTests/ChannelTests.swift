@@ -295,8 +295,8 @@ import Testing
     // MARK: File
 
     @Test func `a file gets one line of JSON for each notice`() async throws {
-        try await withWorld { transfer, folder in
-            let path = "\(folder)/notices.jsonl"
+        try await withWorld { transfer, directory in
+            let path = "\(directory)/notices.jsonl"
             for number in 1...2 {
                 let report = try await Self.deliver(
                     .sample(id: "n\(number)", message: "two\nlines"),
@@ -311,10 +311,10 @@ import Testing
     }
 
     @Test func `a file that cannot be written is reported with its path`() async throws {
-        try await withWorld { transfer, folder in
-            let report = try await Self.deliver(by: .file(path: "\(folder)/none/notices.jsonl"), with: transfer)
+        try await withWorld { transfer, directory in
+            let report = try await Self.deliver(by: .file(path: "\(directory)/none/notices.jsonl"), with: transfer)
             guard case .failed(let message) = report.outcome else { return #expect(Bool(false)) }
-            #expect(message.contains("\(folder)/none/notices.jsonl' (No such file or directory)"))
+            #expect(message.contains("\(directory)/none/notices.jsonl' (No such file or directory)"))
             #expect(report.attempts == 1)
         }
     }

@@ -107,14 +107,14 @@ import Testing
     }
 }
 
-@Suite struct PresentableNoticeTests {
+@Suite struct NoticeSanitizingTests {
     @Test func `a long message is truncated with a visible marker`() {
-        let notice = Notice.sample(message: String(repeating: "ü", count: 10_000)).presentable
+        let notice = Notice.sample(message: String(repeating: "ü", count: 10_000)).sanitized
         #expect(notice.message.hasPrefix("üü"))
         #expect(notice.message.hasSuffix("\n… [cut: 3616 of 20000 bytes left out]"))
         #expect(notice.message.utf8.count < Notice.messageLimit + 100)
         let whole = String(repeating: "x", count: Notice.messageLimit)
-        #expect(Notice.sample(message: whole).presentable.message == whole)
+        #expect(Notice.sample(message: whole).sanitized.message == whole)
     }
 
     @Test func `control characters and line breaks are sanitized`() {
@@ -122,7 +122,7 @@ import Testing
             title: "a\r\nBcc: eve",
             message: "one\r\ntwo\rthree\u{1b}[2J\u{202e}x\ty",
             facts: [.init("na\nme", "va\u{2028}lue")]
-        ).presentable
+        ).sanitized
         #expect(notice.title == "a  Bcc: eve")
         #expect(notice.message == "one\ntwo\nthree\u{FFFD}[2J\u{FFFD}x\ty")
         #expect(notice.facts == [.init("na me", "va lue")])
@@ -130,7 +130,7 @@ import Testing
 
     @Test func `excess facts are counted, and a long fact is truncated`() {
         let facts = (0..<40).map { Notice.Fact("n\($0)", String(repeating: "v", count: 600)) }
-        let notice = Notice.sample(facts: facts).presentable
+        let notice = Notice.sample(facts: facts).sanitized
         #expect(notice.facts.count == 33)
         #expect(notice.facts.last == Notice.Fact("…", "[cut: 8 facts left out]"))
         #expect(notice.facts[0].value == String(repeating: "v", count: 512) + "…")

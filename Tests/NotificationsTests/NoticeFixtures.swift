@@ -100,13 +100,13 @@ final class ListedChannel: Channel {
 }
 
 /// Calls the body with a libcurl driver and a temporary directory, and cleans up both.
-func withWorld(_ body: (_ transfer: CurlTransfer, _ folder: String) async throws -> Void) async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-\(UUID().uuidString)").path
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(atPath: folder) }
+func withWorld(_ body: (_ transfer: CurlTransfer, _ directory: String) async throws -> Void) async throws {
+    let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-\(UUID().uuidString)").path
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(atPath: directory) }
     let transfer = CurlTransfer()
     do {
-        try await body(transfer, folder)
+        try await body(transfer, directory)
         await transfer.shutdown()
     } catch {
         await transfer.shutdown()

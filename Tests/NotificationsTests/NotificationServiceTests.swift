@@ -130,9 +130,9 @@ import Testing
     }
 }
 
-@Suite(.timeLimit(.minutes(10))) struct DeliveryPlacesTests {
+@Suite(.timeLimit(.minutes(10))) struct DeliveryLimiterTests {
     /// Counts the current and the peak number of concurrent holders.
-    private final class Attendance: Sendable {
+    private final class ConcurrencyCounter: Sendable {
         private let count = Mutex((now: 0, most: 0))
 
         var most: Int { self.count.withLock { $0.most } }
@@ -149,9 +149,9 @@ import Testing
         let places = DeliveryLimiter()
         let clock = ContinuousClock()
         for _ in 0..<DeliveryLimiter.limit {
-            #expect(await places.enter(patience: .seconds(50), clock: clock) == .entered)
+            #expect(await places.enter(timeLimit: .seconds(50), clock: clock) == .entered)
         }
-        async let next = places.enter(patience: .seconds(50), clock: clock)
+        async let next = places.enter(timeLimit: .seconds(50), clock: clock)
         places.leave()
         #expect(await next == .entered)
     }
@@ -159,35 +159,35 @@ import Testing
     @Test func `a wait for a slot times out, and the slot later goes to another task`() async {
         let places = DeliveryLimiter()
         let clock = ContinuousClock()
-        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
-        #expect(await places.enter(patience: .milliseconds(10), clock: clock) == .timedOut)
+        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(timeLimit: .seconds(50), clock: clock) }
+        #expect(await places.enter(timeLimit: .milliseconds(10), clock: clock) == .timedOut)
         places.leave()
-        #expect(await places.enter(patience: .seconds(50), clock: clock) == .entered)
-        #expect(await places.enter(patience: .milliseconds(10), clock: clock) == .timedOut)
+        #expect(await places.enter(timeLimit: .seconds(50), clock: clock) == .entered)
+        #expect(await places.enter(timeLimit: .milliseconds(10), clock: clock) == .timedOut)
     }
 
     @Test func `a cancelled task leaves the queue`() async {
         let places = DeliveryLimiter()
         let clock = ContinuousClock()
-        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
-        let task = Task { await places.enter(patience: .seconds(50), clock: clock) }
+        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(timeLimit: .seconds(50), clock: clock) }
+        let task = Task { await places.enter(timeLimit: .seconds(50), clock: clock) }
         task.cancel()
         #expect(await task.value == .cancelled)
         places.leave()
-        #expect(await places.enter(patience: .seconds(50), clock: clock) == .entered)
+        #expect(await places.enter(timeLimit: .seconds(50), clock: clock) == .entered)
     }
 
     // No slot is lost or granted twice, whenever a task gives up. After many tasks with short timeouts, some of them
     // cancelled, all slots must be free.
     @Test func `the limit holds under contention`() async {
         let places = DeliveryLimiter()
-        let inside = Attendance()
+        let inside = ConcurrencyCounter()
         await withTaskGroup(of: Void.self) { group in
             for number in 0..<400 {
                 group.addTask {
                     let task = Task {
-                        let patience = Duration.microseconds(number % 7 * 100)
-                        guard await places.enter(patience: patience, clock: ContinuousClock()) == .entered else {
+                        let timeLimit = Duration.microseconds(number % 7 * 100)
+                        guard await places.enter(timeLimit: timeLimit, clock: ContinuousClock()) == .entered else {
                             return
                         }
                         inside.change(by: 1)
@@ -202,22 +202,22 @@ import Testing
         }
         #expect(inside.most <= DeliveryLimiter.limit)
         for _ in 0..<DeliveryLimiter.limit {
-            #expect(await places.enter(patience: .milliseconds(1), clock: ContinuousClock()) == .entered)
+            #expect(await places.enter(timeLimit: .milliseconds(1), clock: ContinuousClock()) == .entered)
         }
-        #expect(await places.enter(patience: .milliseconds(1), clock: ContinuousClock()) == .timedOut)
+        #expect(await places.enter(timeLimit: .milliseconds(1), clock: ContinuousClock()) == .timedOut)
     }
 
     @Test func `a full queue rejects new tasks`() async {
         let places = DeliveryLimiter()
         let clock = ContinuousClock()
-        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
+        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(timeLimit: .seconds(50), clock: clock) }
         let outcomes = await withTaskGroup(of: DeliveryLimiter.Entrance.self) { group in
             for _ in 0..<DeliveryLimiter.waitingLimit + 20 {
-                group.addTask { await places.enter(patience: .seconds(1), clock: clock) }
+                group.addTask { await places.enter(timeLimit: .seconds(1), clock: clock) }
             }
             return await group.reduce(into: []) { $0.append($1) }
         }
-        #expect(outcomes.contains(.turnedAway))
-        #expect(outcomes.allSatisfy { $0 == .turnedAway || $0 == .timedOut })
+        #expect(outcomes.contains(.rejected))
+        #expect(outcomes.allSatisfy { $0 == .rejected || $0 == .timedOut })
     }
 }

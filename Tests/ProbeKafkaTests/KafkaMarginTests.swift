@@ -15,7 +15,7 @@ import Testing
         scene.topics["orders"] = [
             .init(leader: 1, replicas: [1, 2, 3], inSync: inSync), .init(leader: 1, replicas: [1, 2, 3]),
         ]
-        scene.leastInSync["orders"] = 2
+        scene.minInSync["orders"] = 2
         // This topic has no redundancy, whichever broker stops.
         scene.topics["alone"] = [.init(leader: 3, replicas: [3])]
         return scene

@@ -25,7 +25,7 @@ import Testing
             let replicas = [first + 1, (first + 1) % 3 + 1, (first + 2) % 3 + 1]
             return .init(leader: replicas[0], replicas: replicas)
         }
-        scene.leastInSync["orders"] = 2
+        scene.minInSync["orders"] = 2
         return scene
     }
 
@@ -73,7 +73,7 @@ import Testing
         scene.topics["orders"]?[2].error = 5
         // Kafka lowers the minimum to the number of replicas, so this topic takes writes.
         scene.topics["alone"] = [.init(leader: 1, replicas: [1])]
-        scene.leastInSync["alone"] = 2
+        scene.minInSync["alone"] = 2
         let stage = try ScriptedBroker(scene, brokers: [1, 2])
         defer { stage.stop() }
         let report = await self.ask(stage)
@@ -99,7 +99,7 @@ import Testing
     @Test(arguments: [(1, 0), (2, 0), (3, 6), (4, 6)])
     func `partitions that need all of their replicas are counted on request`(minimum: Int, count: Int) async throws {
         var scene = Self.scene
-        scene.leastInSync["orders"] = minimum
+        scene.minInSync["orders"] = minimum
         scene.topics["alone"] = [.init(leader: 1, replicas: [1])]
         let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
@@ -137,7 +137,7 @@ import Testing
             scene.topics["topic-\(number)"] = (0..<100).map { index in
                 .init(leader: 1, replicas: [1, 2, 3], inSync: index < 7 ? [1] : [1, 2, 3])
             }
-            scene.leastInSync["topic-\(number)"] = 2
+            scene.minInSync["topic-\(number)"] = 2
         }
         let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
@@ -254,8 +254,8 @@ import Testing
     @Test func `without a configured id the advertised address identifies the broker`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
-        let told = await self.ask(stage, 2, knowsID: false)
-        #expect(told.id == 2 && told.controller == true)
+        let notified = await self.ask(stage, 2, knowsID: false)
+        #expect(notified.id == 2 && notified.controller == true)
         let probe = KafkaProbe(
             endpoint: KafkaEndpoint(address: "localhost", port: stage.port(2)),
             timeout: .seconds(60),

@@ -16,7 +16,7 @@ import Testing
     private static var scene: ScriptedCluster {
         var scene = ScriptedCluster(alive: [1, 2], controller: 1)
         scene.topics["orders"] = [.init(leader: 1, replicas: [1, 2, 3], inSync: [1, 2])]
-        scene.leastInSync["orders"] = 2
+        scene.minInSync["orders"] = 2
         return scene
     }
 
@@ -117,7 +117,7 @@ import Testing
         let (second, unanswered) = other.claim("../a")
         #expect(unanswered == entry)
         other.release(try #require(second), leaving: entry)
-        other.forget("../a")
+        other.discard("../a")
         #expect(ledger.claim("../a").unanswered == nil)
     }
 }

@@ -78,7 +78,7 @@ struct TansuTests {
             now: now,
             over: &connection
         )
-        #expect(lag.timeProblem == nil && lag.mostUnclear == 0)
+        #expect(lag.timeProblem == nil && lag.ambiguousUpperBound == 0)
         #expect(lag.messages == 4 && lag.worst.group == "billing")
         // The oldest unread record is record 2.
         let (least, most) = (now - moments[2].upperBound, now - moments[2].lowerBound)

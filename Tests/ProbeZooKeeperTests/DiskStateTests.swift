@@ -48,47 +48,47 @@ import Testing
     }
 
     private func state(
-        _ folder: Folder,
+        _ directory: Folder,
         logs: Folder? = nil,
         shell: [String] = ["/bin/sh"]
     ) throws -> ZooKeeperDiskState {
-        try self.state(of: folder, logs: logs?.path, keeping: logs, shell: shell)
+        try self.state(of: directory, logs: logs?.path, keeping: logs, shell: shell)
     }
 
     /// Inspects a directory, which must not be removed before the script has ended.
     private func state(
-        of folder: Folder,
+        of directory: Folder,
         data: String? = nil,
         logs: String? = nil,
         keeping other: Folder? = nil,
         shell: [String] = ["/bin/sh"],
         as user: [String] = []
     ) throws -> ZooKeeperDiskState {
-        defer { withExtendedLifetime((folder, other)) {} }
-        let output = try runDiskScript(data: data ?? folder.path, logs: logs, shell: shell, as: user).output
+        defer { withExtendedLifetime((directory, other)) {} }
+        let output = try runDiskScript(data: data ?? directory.path, logs: logs, shell: shell, as: user).output
         return ZooKeeperDiskState(scriptOutput: output)
     }
 
     private func whole() throws -> Folder {
-        let folder = try Folder()
-        try folder.write("version-2/snapshot.0", DiskWriter.snapshot())
-        try folder.write("version-2/log.100000001", DiskWriter.log(1...9), size: 64 << 20)
-        try folder.writeEpochs(current: "1", accepted: "1")
-        return folder
+        let directory = try Folder()
+        try directory.write("version-2/snapshot.0", DiskWriter.snapshot())
+        try directory.write("version-2/log.100000001", DiskWriter.log(1...9), size: 64 << 20)
+        try directory.writeEpochs(current: "1", accepted: "1")
+        return directory
     }
 
     @Test(arguments: Self.shells)
     func `a healthy member is intact, in every shell`(shell: [String]) throws {
-        let folder = try self.whole()
-        try folder.write(
+        let directory = try self.whole()
+        try directory.write(
             "version-2/snapshot.100000003",
             DiskWriter.snapshot(payload: [UInt8](repeating: 7, count: 200_000))
         )
-        try folder.write("version-2/log.1", DiskWriter.log(1...1, epoch: 0))
-        try folder.write("version-2/log.100000001.bak", [1])
-        try folder.write("version-2/snapshot.tmp", [1])
-        try folder.write("initialize", [])
-        let state = try self.state(folder, shell: shell)
+        try directory.write("version-2/log.1", DiskWriter.log(1...1, epoch: 0))
+        try directory.write("version-2/log.100000001.bak", [1])
+        try directory.write("version-2/snapshot.tmp", [1])
+        try directory.write("initialize", [])
+        let state = try self.state(directory, shell: shell)
         #expect(state.verdict == .intact)
         #expect(state.myID == 2)
         #expect(state.currentEpoch == 1)
@@ -103,15 +103,15 @@ import Testing
 
     @Test func `a preallocated log is read quickly wherever its data ends`() throws {
         for megabytes in [0, 3, 40] {
-            let folder = try self.whole()
+            let directory = try self.whole()
             let payload = [UInt8](repeating: 5, count: 1_000_000)
             var log = DiskWriter.logHeader
             for counter in 0..<megabytes {
                 log += DiskWriter.record(Zxid(epoch: 1, counter: Int64(counter + 1)), payload: payload)
             }
             log += DiskWriter.record(Zxid(epoch: 1, counter: 1_000))
-            try folder.write("version-2/log.100000001", log, size: 64 << 20)
-            let (output, duration) = try withExtendedLifetime(folder) { try runDiskScript(data: folder.path) }
+            try directory.write("version-2/log.100000001", log, size: 64 << 20)
+            let (output, duration) = try withExtendedLifetime(directory) { try runDiskScript(data: directory.path) }
             let state = ZooKeeperDiskState(scriptOutput: output)
             #expect(state.verdict == .intact)
             #expect(state.lastZxid == .exactly(Zxid(epoch: 1, counter: 1_000)))
@@ -122,21 +122,21 @@ import Testing
     }
 
     @Test func `zeros within the data are not its end`() throws {
-        let folder = try self.whole()
+        let directory = try self.whole()
         let zeros = [UInt8](repeating: 0, count: 900_000)
         var log = DiskWriter.log(1...2, payload: zeros)
         log += DiskWriter.record(Zxid(epoch: 1, counter: 3))
-        try folder.write("version-2/log.100000001", log, size: 64 << 20)
-        #expect(try self.state(folder).lastZxid == .exactly(Zxid(epoch: 1, counter: 3)))
+        try directory.write("version-2/log.100000001", log, size: 64 << 20)
+        #expect(try self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 3)))
     }
 
     @Test func `a last record longer than what is sent gives a lower bound`() throws {
-        let folder = try self.whole()
+        let directory = try self.whole()
         let log =
             DiskWriter.log(1...1)
             + DiskWriter.record(Zxid(epoch: 1, counter: 2), payload: [UInt8](repeating: 5, count: 1_400_000))
-        try folder.write("version-2/log.100000001", log, size: 64 << 20)
-        let state = try self.state(folder)
+        try directory.write("version-2/log.100000001", log, size: 64 << 20)
+        let state = try self.state(directory)
         #expect(state.verdict == .intact)
         #expect(state.lastZxid == .atLeast(Zxid(epoch: 1, counter: 1)))
     }
@@ -165,13 +165,13 @@ import Testing
             try self.state(of: unmounted, data: unmounted.path + "/nowhere").verdict
                 == .unknown("the data directory does not exist or cannot be seen; check the path")
         )
-        let folder = try self.whole()
+        let directory = try self.whole()
         #expect(
-            try self.state(of: folder, logs: "/nowhere").verdict
+            try self.state(of: directory, logs: "/nowhere").verdict
                 == .unknown("the log directory does not exist or cannot be seen; check the path")
         )
         #expect(
-            try self.state(of: folder, data: folder.path + "/myid").verdict
+            try self.state(of: directory, data: directory.path + "/myid").verdict
                 == .unknown("the data directory is not a directory")
         )
     }
@@ -183,12 +183,12 @@ import Testing
             ("", 0o700), ("version-2", 0o700), ("version-2", 0o744), ("version-2/log.100000001", 0o600),
             ("version-2/snapshot.0", 0o600), ("version-2/currentEpoch", 0o600), ("myid", 0o600),
         ] {
-            let folder = try self.whole()
-            try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: folder.path)
-            #expect(try self.state(of: folder, as: nobody).verdict == .intact)
-            let path = folder.url.appending(path: name).path
+            let directory = try self.whole()
+            try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: directory.path)
+            #expect(try self.state(of: directory, as: nobody).verdict == .intact)
+            let path = directory.url.appending(path: name).path
             try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)
-            let verdict = try self.state(of: folder, as: nobody).verdict
+            let verdict = try self.state(of: directory, as: nobody).verdict
             guard case .unknown = verdict else {
                 Issue.record("'\(name)' with mode \(String(mode, radix: 8)): \(verdict)")
                 continue
@@ -197,9 +197,9 @@ import Testing
     }
 
     @Test func `complete logs without a snapshot are unknown, because some servers start from them`() throws {
-        let folder = try self.whole()
-        try FileManager.default.removeItem(at: folder.url.appending(path: "version-2/snapshot.0"))
-        let verdict = try self.state(folder).verdict
+        let directory = try self.whole()
+        try FileManager.default.removeItem(at: directory.url.appending(path: "version-2/snapshot.0"))
+        let verdict = try self.state(directory).verdict
         guard case .unknown(let reason) = verdict else {
             Issue.record("\(verdict)")
             return
@@ -247,37 +247,37 @@ import Testing
             ),
         ]
         for (reason, damage) in table {
-            let folder = try self.whole()
-            try damage(folder)
-            #expect(try self.state(folder).verdict == .damaged(reason))
+            let directory = try self.whole()
+            try damage(directory)
+            #expect(try self.state(directory).verdict == .damaged(reason))
         }
     }
 
     @Test func `damage that a server tolerates is intact, with a note`() throws {
         // The newest snapshot is corrupt, and an older one is intact.
-        let folder = try self.whole()
-        try folder.write("version-2/snapshot.100000005", [1, 2, 3])
-        let older = try self.state(folder)
+        let directory = try self.whole()
+        try directory.write("version-2/snapshot.100000005", [1, 2, 3])
+        let older = try self.state(directory)
         #expect(older.verdict == .intact)
         #expect(older.notes == ["snapshot.100000005 is corrupt; a server would start from snapshot.0"])
 
         // The newest log was created but is still empty.
-        try folder.write("version-2/log.10000000a", [])
-        #expect(try self.state(folder).verdict == .intact)
-        #expect(try self.state(folder).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
-        try folder.write("version-2/log.10000000a", DiskWriter.logHeader, size: 64 << 20)
-        #expect(try self.state(folder).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
+        try directory.write("version-2/log.10000000a", [])
+        #expect(try self.state(directory).verdict == .intact)
+        #expect(try self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
+        try directory.write("version-2/log.10000000a", DiskWriter.logHeader, size: 64 << 20)
+        #expect(try self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
 
         // Without epoch files, the server derives them from the last transaction.
-        try FileManager.default.removeItem(at: folder.url.appending(path: "version-2/currentEpoch"))
-        try FileManager.default.removeItem(at: folder.url.appending(path: "version-2/acceptedEpoch"))
-        #expect(try self.state(folder).verdict == .intact)
-        #expect(try self.state(folder).currentEpoch == nil)
+        try FileManager.default.removeItem(at: directory.url.appending(path: "version-2/currentEpoch"))
+        try FileManager.default.removeItem(at: directory.url.appending(path: "version-2/acceptedEpoch"))
+        #expect(try self.state(directory).verdict == .intact)
+        #expect(try self.state(directory).currentEpoch == nil)
 
         // An epoch that was being written.
-        try folder.writeEpochs(current: "0", accepted: "1")
-        try folder.write("version-2/currentEpoch.tmp", [UInt8(ascii: "1")])
-        #expect(try self.state(folder).verdict == .intact)
+        try directory.writeEpochs(current: "0", accepted: "1")
+        try directory.write("version-2/currentEpoch.tmp", [UInt8(ascii: "1")])
+        #expect(try self.state(directory).verdict == .intact)
 
         // A member that has just received its snapshot from the leader.
         let synced = try Folder()
@@ -309,8 +309,8 @@ import Testing
     }
 
     @Test func `truncated, altered or unrelated output is unknown`() throws {
-        let folder = try self.whole()
-        let output = try withExtendedLifetime(folder) { try runDiskScript(data: folder.path).output }
+        let directory = try self.whole()
+        let output = try withExtendedLifetime(directory) { try runDiskScript(data: directory.path).output }
         #expect(ZooKeeperDiskState(scriptOutput: output).verdict == .intact)
         for length in [0, 10, 100, output.count / 2, output.count - 2] {
             guard case .unknown = ZooKeeperDiskState(scriptOutput: Array(output.prefix(length))).verdict else {

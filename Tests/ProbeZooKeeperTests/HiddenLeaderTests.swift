@@ -83,7 +83,7 @@ extension ZooKeeperServerTests {
         try await session.create("/kafka/cluster")
         try await session.create("/kafka/cluster/id", data: #"{"version":"1","id":"xyz"}"#.bytes)
         try await session.close()
-        #expect(await leader.probe.say(.srvr, using: self.prober) == .notServing)
+        #expect(await leader.probe.sendWord(.srvr, using: self.prober) == .notServing)
         let found = await self.report(on: leader, among: servers)
         #expect(found.serving == true)
         #expect(found.mode == .leader)

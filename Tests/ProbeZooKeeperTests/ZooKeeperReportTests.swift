@@ -155,7 +155,7 @@ import Testing
         #expect(self.report(clusterID: self.session(.connection(.refused))).answered == false)
         #expect(self.report(clusterID: self.session(.readOnlyServer)).serving == false)
         for reason: ZooKeeperSessionError.Reason in [
-            .turnedAway, .connection(.timedOut(phase: .reply)), .sessionExpired, .refused(.noAuthorization),
+            .sessionRefused, .connection(.timedOut(phase: .reply)), .sessionExpired, .refused(.noAuthorization),
             .malformedReply("x"),
         ] {
             let report = self.report(clusterID: self.session(reason))
@@ -163,7 +163,7 @@ import Testing
             #expect(report.serving == nil)
             #expect(report.problem != nil)
         }
-        #expect(self.report(srvr: self.notServing, clusterID: self.session(.turnedAway)).serving == false)
+        #expect(self.report(srvr: self.notServing, clusterID: self.session(.sessionRefused)).serving == false)
     }
 
     @Test func `without any query everything is unknown`() {

@@ -112,7 +112,7 @@ final class ZooKeeperServer {
         // A starting server may respond without closing the connection, which costs the whole timeout.
         probe.timeout = .seconds(1)
         while true {
-            let answer = await probe.say(.srvr, using: prober)
+            let answer = await probe.sendWord(.srvr, using: prober)
             if isDone(answer) { return }
             guard ContinuousClock.now < deadline else {
                 throw SetupFailure(message: "ZooKeeper on port \(self.clientPort) still says \(answer)")

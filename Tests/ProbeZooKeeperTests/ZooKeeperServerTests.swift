@@ -20,7 +20,7 @@ struct ZooKeeperServerTests {
     }
 
     private func text(of word: FourLetterWord, from server: ZooKeeperServer) async throws -> String {
-        let answer = await server.probe.say(word, using: self.prober)
+        let answer = await server.probe.sendWord(word, using: self.prober)
         guard case .text(let text) = answer else {
             throw ZooKeeperServer.SetupFailure(message: "\(word) gave \(answer)")
         }
@@ -50,7 +50,7 @@ struct ZooKeeperServerTests {
         #expect(configuration.members.isEmpty)
         #expect(try WriteReadiness(parsing: try await self.text(of: .isro, from: server)) == .readWrite)
         // Left off the whitelist on purpose.
-        #expect(await server.probe.say(.ruok, using: self.prober) == .notPermitted)
+        #expect(await server.probe.sendWord(.ruok, using: self.prober) == .notPermitted)
 
         try await self.useSession(of: server)
 
@@ -209,7 +209,7 @@ struct ZooKeeperServerTests {
             _ = try await servers[0].openSession(using: self.prober)
             Issue.record("a session without a quorum")
         } catch let error as ZooKeeperSessionError {
-            #expect(error.reason == .turnedAway)
+            #expect(error.reason == .sessionRefused)
         }
 
         for (index, server) in servers.enumerated() {

@@ -65,8 +65,8 @@ import Testing
     }
 
     @Test func `the reasons for not getting a session are distinguished`() async throws {
-        #expect(try await self.reasonForNoSession([]) == .turnedAway)
-        #expect(try await self.reasonForNoSession([.write([0, 0])]) == .turnedAway)
+        #expect(try await self.reasonForNoSession([]) == .sessionRefused)
+        #expect(try await self.reasonForNoSession([.write([0, 0])]) == .sessionRefused)
         #expect(try await self.reasonForNoSession([.write(Self.reply(0, code: -119))]) == .readOnlyServer)
         let expired = Self.frame { writer in
             writer.write(Int32(0))

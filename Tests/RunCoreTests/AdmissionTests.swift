@@ -32,7 +32,7 @@ import Testing
         #expect(run.openLines == [])
         #expect(try run.ended(first, .exited(status: 0)) == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk2", "zk3", down: ["zk1"])) == ["act x on zk2"])
-        #expect(try run.carryOut() == ["observe zk1 zk2 zk3"])
+        #expect(try run.execute() == ["observe zk1 zk2 zk3"])
         let lines = try run.observed(serving("zk3", down: ["zk1", "zk2"]))
         #expect(lines.first?.hasPrefix("finish failed: zk3: ") == true, "\(lines)")
         #expect(run.acts.count == 2)
@@ -42,7 +42,7 @@ import Testing
         var run = try self.batch(2, "    verify: { tcp: { port: client }, expect: result.open, every: 10s }")
         try run.start()
         try run.observed(serving("zk1", "zk2", "zk3"))
-        #expect(try run.carryOut() == ["probe tcp client on zk1"])
+        #expect(try run.execute() == ["probe tcp client on zk1"])
         #expect(try run.probed(serving(down: ["zk1"])) == [])
         #expect(try run.wake() == ["probe tcp client on zk1"])
         #expect(try run.probed(serving("zk1")) == ["observe zk1 zk2 zk3"])
@@ -52,7 +52,7 @@ import Testing
         var run = try self.batch(2)
         try run.start()
         try run.observed(serving("zk1", "zk2", "zk3"))
-        #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == [])
+        #expect(try run.execute(.inDoubt(reason: "the link broke")) == [])
         #expect(try run.restart() == ["inquire x on zk1"])
         #expect(try run.settle("act", happened: true) == ["observe zk1 zk2 zk3"])
     }
@@ -69,7 +69,7 @@ import Testing
         )
         try run.start()
         try run.observed(serving("zk1", "zk2", "zk3"))
-        #expect(try run.carryOut(.exited(status: 1)) == ["finish failed: zk1: exit status 1"])
+        #expect(try run.execute(.exited(status: 1)) == ["finish failed: zk1: exit status 1"])
         #expect(run.acts.count == 1)
         #expect(
             run.notes.contains {
@@ -86,7 +86,7 @@ import Testing
         var run = try self.batch(2, "    retry: { attempts: 2, initial: 5s }")
         try run.start()
         try run.observed(serving("zk1", "zk2", "zk3"))
-        #expect(try run.carryOut(.exited(status: 1)) == ["observe zk1 zk2 zk3"])
+        #expect(try run.execute(.exited(status: 1)) == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk2"])
         let second = try run.begin()
         #expect(try run.wake() == [])
@@ -125,9 +125,9 @@ import Testing
         #expect(try run.ended(first, .exited(status: 0)) == ["observe zk1 zk2 zk3"])
         // An earlier target in the list gets the answer too, and the last of the three must not starve.
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk2"])
-        #expect(try run.carryOut() == ["observe zk1 zk2 zk3"])
+        #expect(try run.execute() == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk3"])
-        #expect(try run.carryOut() == ["finish succeeded"])
+        #expect(try run.execute() == ["finish succeeded"])
     }
 
     @Test func `an earlier waiting iteration is woken when a later one ends`() throws {

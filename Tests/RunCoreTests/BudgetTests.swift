@@ -26,8 +26,8 @@ import Testing
         var run = try Transcript(text, parameters: Self.parameters)
         try run.start()
         #expect(run.acts.first?.timeout == .seconds(90))
-        try run.carryOut()
-        try run.carryOut()
+        try run.execute()
+        try run.execute()
         try run.probed(serving(down: ["b1", "b2"]))
         try run.clock(after: .seconds(89))
         try run.probed(serving(down: ["b1", "b2"]))
@@ -58,7 +58,7 @@ import Testing
         )
         var run = try Transcript(text, parameters: Self.parameters)
         try run.start()
-        try run.carryOut()
+        try run.execute()
         #expect(run.machine.wakeAt == run.now + .seconds(7))
     }
 
@@ -73,11 +73,11 @@ import Testing
         var run = try Transcript(text)
         try run.start()
         for _ in 1...2 {
-            try run.carryOut(.exited(status: 1))
+            try run.execute(.exited(status: 1))
             #expect(run.finish == nil)
             try run.wake()
         }
-        let lines = try run.carryOut(.exited(status: 1))
+        let lines = try run.execute(.exited(status: 1))
         #expect(run.acts.count == 3)
         #expect(
             lines == ["finish failed: the engine's machine: exit status 1; no further attempt fits within 25s"]

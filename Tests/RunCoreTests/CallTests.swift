@@ -88,8 +88,8 @@ import Testing
             """
         var run = try Transcript(runbook(steps), calling: ["restart.yaml": callee])
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1)) == ["tell inner: '' ''"])
-        #expect(try run.told() == ["tell outer: bad: the engine's machine: exit status 1"])
+        #expect(try run.execute(.exited(status: 1)) == ["tell inner: '' ''"])
+        #expect(try run.notified() == ["tell outer: bad: the engine's machine: exit status 1"])
     }
 
     @Test func `a called runbook has its own scope, and its steps are prefixed with the call's id`()
@@ -97,13 +97,13 @@ import Testing
     {
         var run = try Self.run("runbook: restart, with: { rest: 7s }")
         #expect(try run.start() == ["act stop kafka on b1", "act stop kafka on b2"])
-        try run.carryOut(on: "b1")
-        try run.carryOut(on: "b2")
+        try run.execute(on: "b1")
+        try run.execute(on: "b2")
         #expect(run.machine.wakeAt == run.now + .seconds(7))
         #expect(try run.wake() == ["act start kafka on b1", "act start kafka on b2"])
-        try run.carryOut(on: "b1")
-        #expect(try run.carryOut(on: "b2") == ["tell inner: over"])
-        #expect(try run.told() == ["tell outer: succeeded true"])
+        try run.execute(on: "b1")
+        #expect(try run.execute(on: "b2") == ["tell inner: over"])
+        #expect(try run.notified() == ["tell outer: succeeded true"])
         #expect(run.acts.first?.step == "heal/stop")
         #expect(
             run.left.map { $0.split(separator: " ")[0] } == [
@@ -138,10 +138,10 @@ import Testing
     @Test func `a called runbook handles its failure first, and then the caller's route applies`() throws {
         var run = try Self.run(keys: "    if_failed: say")
         try run.start()
-        try run.carryOut(.exited(status: 1), on: "b1")
-        #expect(try run.carryOut(on: "b2") == ["tell inner: b1: exit status 1"])
-        #expect(try run.told() == ["tell inner: over"])
-        #expect(try run.told() == ["tell outer: failed false"])
+        try run.execute(.exited(status: 1), on: "b1")
+        #expect(try run.execute(on: "b2") == ["tell inner: b1: exit status 1"])
+        #expect(try run.notified() == ["tell inner: over"])
+        #expect(try run.notified() == ["tell outer: failed false"])
     }
 
     @Test(
@@ -168,7 +168,7 @@ import Testing
         #expect(try run.cancel() == ["stop", "stop"])
         try run.ended(acts[0], .stopped)
         #expect(try run.ended(acts[1], .stopped) == ["tell inner: over"])
-        #expect(try run.told() == ["finish cancelled: cancelled by lin: wrong cluster"])
+        #expect(try run.notified() == ["finish cancelled: cancelled by lin: wrong cluster"])
     }
 
     @Test func `a called runbook's deadline ends only its own steps`() throws {
@@ -182,8 +182,8 @@ import Testing
         #expect(try run.wake() == ["stop", "stop"])
         try run.ended(acts[0], .stopped)
         #expect(try run.ended(acts[1], .stopped) == ["tell inner: the run's deadline passed"])
-        try run.told()
-        #expect(try run.told() == ["tell outer: failed false"])
+        try run.notified()
+        #expect(try run.notified() == ["tell outer: failed false"])
     }
 
     @Test func `another engine resumes a called runbook`() throws {

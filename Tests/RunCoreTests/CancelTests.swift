@@ -37,7 +37,7 @@ import Testing
     @Test func `a cancel ends the pause between batches, and no further target starts`() throws {
         var run = try Transcript(runbook("  - id: a\n    \(Self.act)"))
         try run.start()
-        #expect(try run.carryOut() == [])
+        #expect(try run.execute() == [])
         #expect(run.machine.wakeAt != nil)
         #expect(try run.cancel() == [Self.cancelled])
         #expect(run.acts.count == 1)
@@ -46,7 +46,7 @@ import Testing
     @Test func `a cancel skips a pending retry`() throws {
         var run = try Transcript(runbook("  - id: a\n    \(Self.act)\n    retry: { attempts: 3, initial: 1m }"))
         try run.start()
-        try run.carryOut(.exited(status: 1))
+        try run.execute(.exited(status: 1))
         #expect(try run.cancel() == [Self.cancelled])
     }
 
@@ -58,7 +58,7 @@ import Testing
                 )
             )
             try run.start()
-            try run.carryOut()
+            try run.execute()
             for _ in 0..<answers {
                 try run.probed([:])
             }

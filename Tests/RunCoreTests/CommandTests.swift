@@ -23,9 +23,9 @@ import Testing
     @Test func `a command goes to one target after the other`() throws {
         var run = try self.run(self.start(on: "ensemble"))
         #expect(try run.start() == ["act start zookeeper on zk1"])
-        #expect(try run.carryOut() == ["act start zookeeper on zk2"])
-        #expect(try run.carryOut() == ["act start zookeeper on zk3"])
-        #expect(try run.carryOut() == ["finish succeeded"])
+        #expect(try run.execute() == ["act start zookeeper on zk2"])
+        #expect(try run.execute() == ["act start zookeeper on zk3"])
+        #expect(try run.execute() == ["finish succeeded"])
         #expect(run.acts.map(\.command) == Array(repeating: .arguments(["zookeeper", "start"]), count: 3))
         #expect(Set(run.acts.map(\.effect)).count == 3)
     }
@@ -51,7 +51,7 @@ import Testing
     @Test func `a node named twice is a target once`() throws {
         var run = try self.run(self.start(on: "\"[ensemble[0], ensemble[0]]\""))
         try run.start()
-        #expect(try run.carryOut() == ["finish succeeded"])
+        #expect(try run.execute() == ["finish succeeded"])
     }
 
     @Test func `a service the inventory has no command for is refused`() throws {
@@ -74,7 +74,7 @@ import Testing
         try run.start()
         #expect(run.acts.first?.target == nil)
         #expect(run.acts.first?.command == .script(text: "echo $A", environment: [.init(name: "A", value: "r1")]))
-        #expect(try run.carryOut() == ["finish succeeded"])
+        #expect(try run.execute() == ["finish succeeded"])
     }
 
     // MARK: Conditions
@@ -86,7 +86,7 @@ import Testing
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk1", "zk2", down: ["zk3"])) == ["act start kafka on b1"])
         run.now = run.now + .seconds(11)
-        #expect(try run.carryOut() == ["observe zk1 zk2 zk3"])
+        #expect(try run.execute() == ["observe zk1 zk2 zk3"])
         let reason =
             "b2: 'size(ensemble.filter(n, n.serving)) >= 2' does not hold (size(ensemble.filter(n, n.serving)) is 1)"
         #expect(try run.observed(serving("zk1", down: ["zk2", "zk3"])) == ["finish failed: \(reason)"])
@@ -98,7 +98,7 @@ import Testing
         try run.start()
         try run.observed(serving("zk1", "zk2", down: ["zk3"]))
         run.now = run.now + .seconds(10)
-        #expect(try run.carryOut() == ["act status kafka on b2"])
+        #expect(try run.execute() == ["act status kafka on b2"])
     }
 
     @Test func `facts from before the run's own action are probed again, however fresh`() throws {
@@ -106,7 +106,7 @@ import Testing
         try run.start()
         try run.observed(serving("zk1", "zk2", down: ["zk3"]))
         run.now = run.now + .seconds(1)
-        #expect(try run.carryOut() == ["observe zk1 zk2 zk3"])
+        #expect(try run.execute() == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk1", "zk2", down: ["zk3"])) == ["act start kafka on b2"])
     }
 
@@ -122,7 +122,7 @@ import Testing
         var run = try self.run(self.start(Self.quorum + "\n    retry: { attempts: 2, initial: 20s }"))
         try run.start()
         try run.observed(serving("zk1", "zk2", down: ["zk3"]))
-        #expect(try run.carryOut(.exited(status: 1)) == [])
+        #expect(try run.execute(.exited(status: 1)) == [])
         #expect(try run.wake() == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving(down: ["zk1", "zk2", "zk3"])).first?.hasPrefix("finish failed") == true)
         #expect(run.acts.count == 1)
@@ -137,14 +137,14 @@ import Testing
         try run.start()
         var waits: [Milliseconds] = []
         for _ in 1...3 {
-            try run.carryOut(.exited(status: 1))
+            try run.execute(.exited(status: 1))
             waits.append(try #require(run.machine.wakeAt).elapsed(since: run.now))
             try run.wake()
         }
         #expect(waits == [.seconds(2), .seconds(4), .seconds(5)])
         #expect(run.acts.map(\.attempt) == [1, 2, 3, 4])
         #expect(Set(run.acts.map(\.effect)).count == 4)
-        #expect(try run.carryOut(.signalled(name: "KILL")) == ["finish failed: zk1: ended by signal KILL"])
+        #expect(try run.execute(.signalled(name: "KILL")) == ["finish failed: zk1: ended by signal KILL"])
     }
 
     @Test func `jitter shortens a wait by at most half, the same way in every replay`() throws {
@@ -152,7 +152,7 @@ import Testing
         for _ in 1...2 {
             var run = try self.run(self.start("retry: { attempts: 2, initial: 20s, jitter: true }"))
             try run.start()
-            try run.carryOut(.exited(status: 1))
+            try run.execute(.exited(status: 1))
             waits.append(try #require(run.machine.wakeAt).elapsed(since: run.now))
         }
         #expect(waits[0] == waits[1])
@@ -169,7 +169,7 @@ import Testing
     func `a failed command reports how it ended`(ending: CommandReport.Ending, left: String) throws {
         var run = try self.run(self.start())
         try run.start()
-        try run.carryOut(ending)
+        try run.execute(ending)
         #expect(run.left == [left])
         #expect(run.machine.outcome == .failed)
     }
@@ -178,7 +178,7 @@ import Testing
         var run = try self.run(self.start())
         try run.start()
         #expect(
-            try run.carryOut(.exited(status: 3), output: "one\nno space left\n") == [
+            try run.execute(.exited(status: 3), output: "one\nno space left\n") == [
                 "finish failed: zk1: exit status 3: no space left"
             ]
         )
@@ -189,7 +189,7 @@ import Testing
     @Test func `a command succeeds only after its verification`() throws {
         var run = try self.run(self.start(Self.verify))
         try run.start()
-        #expect(try run.carryOut() == ["probe tcp client on zk1"])
+        #expect(try run.execute() == ["probe tcp client on zk1"])
         #expect(try run.probed(serving(down: ["zk1"])) == [])
         #expect(run.machine.wakeAt == run.now + .seconds(10))
         #expect(try run.wake() == ["probe tcp client on zk1"])
@@ -199,10 +199,10 @@ import Testing
     @Test func `a verification that times out is retried`() throws {
         var run = try self.run(self.start(Self.verify + "\n    retry: { attempts: 2, initial: 1s }"))
         try run.start()
-        try run.carryOut()
-        try self.look(&run, serving(down: ["zk1"]))
+        try run.execute()
+        try self.healthCheck(&run, serving(down: ["zk1"]))
         #expect(run.openLines == ["act start zookeeper on zk1 #2"])
-        try run.carryOut()
+        try run.execute()
         #expect(try run.probed(serving("zk1")) == ["finish succeeded"])
     }
 
@@ -214,8 +214,8 @@ import Testing
             "\(command)\n    timeout: 1m\n    \(Self.verify)\n    retry: { attempts: 2, initial: 1s }"
         )
         try run.start()
-        try run.carryOut()
-        try self.look(&run, serving(down: ["zk1"]))
+        try run.execute()
+        try self.healthCheck(&run, serving(down: ["zk1"]))
         #expect(run.acts.count == sendings)
         #expect(run.left.isEmpty == (sendings == 2), "\(run.left)")
     }
@@ -223,12 +223,12 @@ import Testing
     @Test func `verification can confirm a command in doubt`() throws {
         var run = try self.run(self.start(Self.verify))
         try run.start()
-        #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == ["probe tcp client on zk1"])
+        #expect(try run.execute(.inDoubt(reason: "the link broke")) == ["probe tcp client on zk1"])
         #expect(try run.probed(serving("zk1")) == ["finish succeeded"])
     }
 
     /// Answers every probe with the same facts until no probe is pending.
-    private func look(_ run: inout Transcript, _ facts: [NodeName: [String: Fact]]) throws {
+    private func healthCheck(_ run: inout Transcript, _ facts: [NodeName: [String: Fact]]) throws {
         for _ in 1...20 where run.openLines.contains("probe tcp client on zk1") {
             try run.probed(facts)
             if run.machine.wakeAt != nil {
@@ -243,13 +243,13 @@ import Testing
     {
         var run = try self.run(self.start(Self.verify))
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the host restarted", mayStillRun: false))
-        try self.look(&run, serving(down: ["zk1"]))
+        try run.execute(.inDoubt(reason: "the host restarted", mayStillRun: false))
+        try self.healthCheck(&run, serving(down: ["zk1"]))
         #expect(run.left == ["act failed: zk1: the host restarted; it did not happen: 'result.open' does not hold"])
         run = try self.run(self.start(Self.verify + "\n    retry: { attempts: 2, initial: 1s }"))
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the host restarted", mayStillRun: false))
-        try self.look(&run, serving(down: ["zk1"]))
+        try run.execute(.inDoubt(reason: "the host restarted", mayStillRun: false))
+        try self.healthCheck(&run, serving(down: ["zk1"]))
         #expect(run.openLines == ["act start zookeeper on zk1 #2"])
     }
 
@@ -262,8 +262,8 @@ import Testing
             "run: { targets: \"[ensemble[0]]\", command: [x], effect: changes\(policy.isEmpty ? "" : ", repeat: safe") }"
         var run = try self.run("\(text)\n    timeout: 1m\n    \(Self.verify)\n    retry: { attempts: 3, initial: 1s }")
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the link broke", mayStillRun: true))
-        try self.look(&run, serving(down: ["zk1"]))
+        try run.execute(.inDoubt(reason: "the link broke", mayStillRun: true))
+        try self.healthCheck(&run, serving(down: ["zk1"]))
         #expect(run.acts.count == 1)
         #expect(run.machine.wakeAt == nil)
         #expect(
@@ -278,8 +278,8 @@ import Testing
     @Test func `a command in doubt without verification waits for an operator`() throws {
         var run = try self.run(self.start(Self.verify + "\n    retry: { attempts: 3 }"))
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the link broke"))
-        try self.look(&run, [:])
+        try run.execute(.inDoubt(reason: "the link broke"))
+        try self.healthCheck(&run, [:])
         #expect(run.machine.doubts.map(\.target) == ["zk1"])
         #expect(run.machine.wakeAt == nil)
         #expect(run.acts.count == 1)
@@ -288,7 +288,7 @@ import Testing
     @Test func `an operator can settle only a command that is in doubt`() throws {
         var run = try self.run(self.start())
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the link broke"))
+        try run.execute(.inDoubt(reason: "the link broke"))
         #expect(run.machine.doubts.map(\.step) == ["act"])
         #expect(try run.settle("other", happened: true) == [])
         #expect(try run.settle("act", happened: true, target: "zk2") == [])
@@ -299,10 +299,10 @@ import Testing
     @Test func `a command settled as not happened fails and may be retried`() throws {
         var run = try self.run(self.start("retry: { attempts: 2, initial: 1s }"))
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the link broke"))
+        try run.execute(.inDoubt(reason: "the link broke"))
         try run.settle("act", happened: false)
         #expect(try run.wake() == ["act start zookeeper on zk1 #2"])
-        try run.carryOut(.inDoubt(reason: "again"))
+        try run.execute(.inDoubt(reason: "again"))
         #expect(
             try run.settle("act", happened: false) == [
                 "finish failed: zk1: lin confirmed that the command did not happen: I looked"
@@ -318,7 +318,7 @@ import Testing
             )
         )
         try run.start()
-        #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == ["finish escalated: zk1: the link broke"])
+        #expect(try run.execute(.inDoubt(reason: "the link broke")) == ["finish escalated: zk1: the link broke"])
     }
 
     @Test(arguments: [
@@ -334,7 +334,7 @@ import Testing
             "run: { targets: \"[ensemble[0]]\", command: [x], effect: changes, repeat: \(policy) }\(retry)"
         )
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the link broke", mayStillRun: mayStillRun))
+        try run.execute(.inDoubt(reason: "the link broke", mayStillRun: mayStillRun))
         if run.machine.wakeAt != nil {
             try run.wake()
         }
@@ -351,9 +351,9 @@ import Testing
     @Test func `the batch size limits concurrent targets`() throws {
         var run = try self.batch("size: 2")
         #expect(try run.start() == ["act start zookeeper on zk1", "act start zookeeper on zk2"])
-        #expect(try run.carryOut(on: "zk2") == [])
-        #expect(try run.carryOut(on: "zk1") == ["act start zookeeper on zk3"])
-        #expect(try run.carryOut() == ["finish succeeded"])
+        #expect(try run.execute(on: "zk2") == [])
+        #expect(try run.execute(on: "zk1") == ["act start zookeeper on zk3"])
+        #expect(try run.execute() == ["finish succeeded"])
     }
 
     @Test(arguments: [("size: 1%", 1), ("size: 67%", 2), ("size: 100%", 3), ("size: 50", 3)])
@@ -365,11 +365,11 @@ import Testing
     @Test func `a ramp makes the first batches smaller`() throws {
         var run = try self.batch("size: 100%, ramp: [1, 50%]")
         #expect(try run.start() == ["act start zookeeper on zk1"])
-        #expect(try run.carryOut() == ["act start zookeeper on zk2"])
-        #expect(try run.carryOut() == ["act start zookeeper on zk3"])
+        #expect(try run.execute() == ["act start zookeeper on zk2"])
+        #expect(try run.execute() == ["act start zookeeper on zk3"])
         run = try self.batch("size: 2, ramp: [1]")
         #expect(try run.start() == ["act start zookeeper on zk1"])
-        #expect(try run.carryOut() == ["act start zookeeper on zk2", "act start zookeeper on zk3"])
+        #expect(try run.execute() == ["act start zookeeper on zk2", "act start zookeeper on zk3"])
     }
 
     @Test func `targets run in the requested order, the leader last`() throws {
@@ -378,8 +378,8 @@ import Testing
         let facts = serving("zk1", "zk2", "zk3").mapValues { $0.merging(["mode": .string("follower")]) { $1 } }
         let leading = facts.merging(["zk1": ["mode": .string("leader")]]) { $1 }
         #expect(try run.observed(leading) == ["act start zookeeper on zk2"])
-        #expect(try run.carryOut() == ["act start zookeeper on zk3"])
-        #expect(try run.carryOut() == ["act start zookeeper on zk1"])
+        #expect(try run.execute() == ["act start zookeeper on zk3"])
+        #expect(try run.execute() == ["act start zookeeper on zk1"])
     }
 
     @Test func `an unknown order sends no command`() throws {
@@ -406,18 +406,18 @@ import Testing
     @Test func `between batches there is a pause, and none after the last`() throws {
         var run = try self.batch("size: 2, pause: 30s")
         try run.start()
-        try run.carryOut()
-        #expect(try run.carryOut() == [])
+        try run.execute()
+        #expect(try run.execute() == [])
         #expect(run.machine.wakeAt == run.now + .seconds(30))
         #expect(try run.clock(after: .seconds(29)) == [])
         #expect(try run.clock(after: .seconds(1)) == ["act start zookeeper on zk3"])
-        #expect(try run.carryOut() == ["finish succeeded"])
+        #expect(try run.execute() == ["finish succeeded"])
     }
 
     @Test func `one failure too many halts before the next target`() throws {
         var run = try self.batch("size: 1")
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1)) == ["finish failed: zk1: exit status 1"])
+        #expect(try run.execute(.exited(status: 1)) == ["finish failed: zk1: exit status 1"])
         #expect(run.acts.count == 1)
         #expect(
             run.notes.contains {
@@ -433,20 +433,20 @@ import Testing
     @Test func `failures are counted over the whole step`() throws {
         var run = try self.batch("size: 1, max_failures: 1")
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1)) == ["act start zookeeper on zk2"])
-        #expect(try run.carryOut(.exited(status: 2)) == ["finish failed: zk1: exit status 1; zk2: exit status 2"])
+        #expect(try run.execute(.exited(status: 1)) == ["act start zookeeper on zk2"])
+        #expect(try run.execute(.exited(status: 2)) == ["finish failed: zk1: exit status 1; zk2: exit status 2"])
         run = try self.batch("size: 1, max_failures: 34%")
         try run.start()
-        try run.carryOut(.exited(status: 1))
-        try run.carryOut()
-        #expect(try run.carryOut() == ["finish succeeded"])
+        try run.execute(.exited(status: 1))
+        try run.execute()
+        #expect(try run.execute() == ["finish succeeded"])
     }
 
     @Test func `the running targets of a batch finish after a failure`() throws {
         var run = try self.batch("size: 2")
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1), on: "zk1") == [])
-        #expect(try run.carryOut(on: "zk2") == ["finish failed: zk1: exit status 1"])
+        #expect(try run.execute(.exited(status: 1), on: "zk1") == [])
+        #expect(try run.execute(on: "zk2") == ["finish failed: zk1: exit status 1"])
     }
 
     @Test func `a target in doubt puts the step in doubt, however many failures are allowed`() throws {
@@ -462,9 +462,9 @@ import Testing
             )
         )
         try run.start()
-        try run.carryOut(on: "zk1")
-        try run.carryOut(.inDoubt(reason: "the link broke"), on: "zk2")
-        #expect(try run.carryOut(on: "zk3") == ["finish escalated: zk2: the link broke"])
+        try run.execute(on: "zk1")
+        try run.execute(.inDoubt(reason: "the link broke"), on: "zk2")
+        #expect(try run.execute(on: "zk3") == ["finish escalated: zk2: the link broke"])
     }
 
     @Test func `a refusal halts the step, however many failures are allowed`() throws {
@@ -489,9 +489,9 @@ import Testing
             )
         )
         try run.start()
-        try run.carryOut(output: "ok")
+        try run.execute(output: "ok")
         #expect(
-            try run.carryOut(.exited(status: 1), output: "bad") == [
+            try run.execute(.exited(status: 1), output: "bad") == [
                 "tell oncall: failed: [succeeded ok, failed bad,  ]"
             ]
         )

@@ -27,23 +27,23 @@ import Testing
         var run = try Transcript(Self.text("  - id: first\n    pause: 1s"))
         try run.start()
         #expect(try run.wake() == ["tell log: succeeded"])
-        #expect(try run.told() == ["finish succeeded"])
+        #expect(try run.notified() == ["finish succeeded"])
     }
 
     @Test func `a finish runs only finally, whatever its outcome`() throws {
         for outcome in ["succeeded", "not_needed", "failed", "escalated"] {
             var run = try Transcript(Self.text("  - id: first\n    finish: { outcome: \(outcome) }"))
             #expect(try run.start() == ["tell log: succeeded"])
-            #expect(try run.told() == ["finish \(outcome)"])
+            #expect(try run.notified() == ["finish \(outcome)"])
         }
     }
 
     @Test func `a failure without a route goes through on_failure, then finally`() throws {
         var run = try Transcript(Self.text(Self.act))
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1)) == ["tell oncall: first: zk1: exit status 1"])
-        #expect(try run.told() == ["tell log: failed"])
-        #expect(try run.told() == ["finish failed: zk1: exit status 1"])
+        #expect(try run.execute(.exited(status: 1)) == ["tell oncall: first: zk1: exit status 1"])
+        #expect(try run.notified() == ["tell log: failed"])
+        #expect(try run.notified() == ["finish failed: zk1: exit status 1"])
     }
 
     @Test func `a failure in on_failure or in finally still ends the run`() throws {
@@ -52,16 +52,16 @@ import Testing
             runbook(Self.act) + "on_failure:\n  - id: tell\n\(failing)finally:\n  - id: last\n\(failing)"
         )
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1)) == ["act no"])
-        #expect(try run.carryOut(.exited(status: 2)) == ["act no"])
+        #expect(try run.execute(.exited(status: 1)) == ["act no"])
+        #expect(try run.execute(.exited(status: 2)) == ["act no"])
         // The reported reason is the first failure, even if the cleanup fails too.
-        #expect(try run.carryOut(.exited(status: 3)) == ["finish failed: zk1: exit status 1"])
+        #expect(try run.execute(.exited(status: 3)) == ["finish failed: zk1: exit status 1"])
     }
 
     @Test func `a finish in on_failure sets the run's outcome`() throws {
         var run = try Transcript(runbook(Self.act) + "on_failure:\n  - id: tell\n    finish: { outcome: escalated }\n")
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1)) == ["finish escalated: zk1: exit status 1"])
+        #expect(try run.execute(.exited(status: 1)) == ["finish escalated: zk1: exit status 1"])
     }
 
     @Test func `the message of a finish is the reason, and a choice in finally does not change it`() throws {
@@ -71,7 +71,7 @@ import Testing
             + "    choose: [{ when: 1 > 2, next: rest }, { otherwise: rest }]\n  - id: rest\n    pause: 1s\n"
         var run = try Transcript(runbook(Self.act) + ends)
         try run.start()
-        _ = try run.carryOut(.exited(status: 1))
+        _ = try run.execute(.exited(status: 1))
         #expect(try run.wake() == ["finish escalated: call us: zk1: exit status 1"])
     }
 
@@ -145,8 +145,8 @@ import Testing
         #expect(try run.clock(after: .minutes(10)) == ["stop"])
         #expect(try run.ended(act, .stopped) == ["tell oncall: first: the run's deadline passed"])
         #expect(run.machine.wakeAt == nil)
-        try run.told()
-        #expect(try run.told() == ["finish failed: the run's deadline passed"])
+        try run.notified()
+        #expect(try run.notified() == ["finish failed: the run's deadline passed"])
     }
 
     // MARK: Cancellation
@@ -173,18 +173,18 @@ import Testing
         ("telling", "  - id: first\n    notify: { channels: [oncall], message: m }", { _ in }),
         ("pausing", "  - id: first\n    pause: 5s", { _ in }),
         ("checking", "\(act)\n    require: ensemble.all(n, n.serving)", { _ in }),
-        ("retrying", "\(act)\n    retry: { attempts: 2 }", { try $0.carryOut(.exited(status: 1)) }),
+        ("retrying", "\(act)\n    retry: { attempts: 2 }", { try $0.execute(.exited(status: 1)) }),
         (
             "between batches",
             "  - id: first\n    run: { targets: ensemble, service: zookeeper, do: start, batch: { pause: 5s } }",
-            { try $0.carryOut() }
+            { try $0.execute() }
         ),
         (
             "between iterations",
             "  - id: first\n    for_each: { as: n, in: ensemble, pause: 5s }\n    steps: [{ id: inner, set: { x: 1 + 1 } }]",
             { _ in }
         ),
-        ("proving", "\(act)\n    verify: { tcp: { port: client }, expect: result.open }", { try $0.carryOut() }),
+        ("proving", "\(act)\n    verify: { tcp: { port: client }, expect: result.open }", { try $0.execute() }),
     ]
 
     @Test(arguments: phases.indices)
@@ -197,7 +197,7 @@ import Testing
         #expect(lines.last == "tell log: cancelled", "\(phase.name): \(lines)")
         #expect(lines.count == (phase.name == "asking" ? 2 : 1), "\(phase.name): \(lines)")
         #expect(
-            try run.told(at: #_sourceLocation) == ["finish cancelled: cancelled by lin: wrong cluster"]
+            try run.notified(at: #_sourceLocation) == ["finish cancelled: cancelled by lin: wrong cluster"]
                 || phase.name == "telling"
         )
         #expect(run.machine.wakeAt == nil)
@@ -229,7 +229,7 @@ import Testing
         try run.cancel()
         #expect(try run.ended(act, .inDoubt(reason: "zk1 does not answer")) == ["tell log: in_doubt"])
         let reason = "cancelled by lin: wrong cluster; first is in_doubt: zk1: zk1 does not answer"
-        #expect(try run.told() == ["finish cancelled: \(reason)"])
+        #expect(try run.notified() == ["finish cancelled: \(reason)"])
     }
 
     @Test func `a cancelled run reports an unsettled command in doubt, also inside a loop`() throws {
@@ -239,9 +239,9 @@ import Testing
             )
         )
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the link broke"))
+        try run.execute(.inDoubt(reason: "the link broke"))
         #expect(try run.cancel() == ["tell log: in_doubt"])
-        #expect(try run.told().first?.contains("first is in_doubt: first[0]/inner: zk1: the link broke") == true)
+        #expect(try run.notified().first?.contains("first is in_doubt: first[0]/inner: zk1: the link broke") == true)
     }
 
     @Test func `a cancel drops a pending retry`() throws {
@@ -259,16 +259,16 @@ import Testing
         try run.wake()
         try run.cancel()
         #expect(try run.ended(act, .stopped) == ["tell log: cancelled"])
-        #expect(try run.told() == ["finish cancelled: cancelled by lin: wrong cluster"])
+        #expect(try run.notified() == ["finish cancelled: cancelled by lin: wrong cluster"])
     }
 
     @Test func `a cancel in on_failure skips to finally, and one in finally is ignored`() throws {
         var run = try Transcript(Self.text(Self.act))
         try run.start()
-        try run.carryOut(.exited(status: 1))
+        try run.execute(.exited(status: 1))
         #expect(try run.cancel() == ["tell log: failed"])
         #expect(try run.cancel() == [])
-        let lines = try run.told(at: #_sourceLocation)
+        let lines = try run.notified(at: #_sourceLocation)
         #expect(lines == [] || lines.first?.hasPrefix("finish failed") == true)
     }
 

@@ -64,8 +64,8 @@ import Testing
         for (outcome, left) in [("succeeded", 0), ("escalated", 1)] {
             var run = try Transcript(runbook(steps.replacing("OUTCOME", with: outcome)))
             try run.start()
-            try run.carryOut(.inDoubt(reason: "the line went dead"))
-            try run.carryOut()
+            try run.execute(.inDoubt(reason: "the line went dead"))
+            try run.execute()
             #expect(run.finish?.outcome.rawValue == outcome)
             #expect(run.machine.leftInDoubt.count == left)
         }
@@ -100,7 +100,7 @@ import Testing
         let nodes = run.acts.compactMap(\.target)
         try #require(nodes.count == 5)
         for node in nodes {
-            try run.carryOut(.exited(status: 7), on: node)
+            try run.execute(.exited(status: 7), on: node)
         }
         let reason = try #require(run.finish?.reason)
         for node in nodes.prefix(3) {

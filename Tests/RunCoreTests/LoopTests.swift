@@ -26,11 +26,11 @@ import Testing
     @Test func `the body runs for each element in turn`() throws {
         var run = try Transcript(Self.text())
         #expect(try run.start() == ["act start zookeeper on zk1"])
-        #expect(try run.carryOut() == ["probe tcp client on zk1"])
+        #expect(try run.execute() == ["probe tcp client on zk1"])
         #expect(try run.probed([:]) == ["act start zookeeper on zk2"])
-        try run.carryOut()
+        try run.execute()
         try run.probed([:])
-        try run.carryOut()
+        try run.execute()
         #expect(try run.probed([:]) == ["finish succeeded"])
         #expect(run.acts.map(\.step) == ["each[0]/start", "each[1]/start", "each[2]/start"])
     }
@@ -38,7 +38,7 @@ import Testing
     @Test func `loop concurrency is a number or a percentage`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         #expect(try run.start() == ["act start zookeeper on zk1", "act start zookeeper on zk2"])
-        try run.carryOut(on: "zk2")
+        try run.execute(on: "zk2")
         #expect(try run.probed([:]) == ["act start zookeeper on zk3"])
         run = try Transcript(Self.text(", serial: 100%"))
         #expect(try run.start().count == 3)
@@ -49,7 +49,7 @@ import Testing
     @Test func `between iterations there is a pause`() throws {
         var run = try Transcript(Self.text(", pause: 30s"))
         try run.start()
-        try run.carryOut()
+        try run.execute()
         #expect(try run.probed([:]) == [])
         #expect(run.machine.wakeAt == run.now + .seconds(30))
         #expect(try run.wake() == ["act start zookeeper on zk2"])
@@ -71,18 +71,18 @@ import Testing
     @Test func `no further iteration starts after the failure limit`() throws {
         var run = try Transcript(Self.text())
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1)) == ["finish failed: each[0]/start: zk1: exit status 1"])
+        #expect(try run.execute(.exited(status: 1)) == ["finish failed: each[0]/start: zk1: exit status 1"])
         run = try Transcript(Self.text(", stop_after_failures: 2"))
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1)) == ["act start zookeeper on zk2"])
-        #expect(try run.carryOut(.exited(status: 2)) == ["finish failed: each[1]/start: zk2: exit status 2"])
+        #expect(try run.execute(.exited(status: 1)) == ["act start zookeeper on zk2"])
+        #expect(try run.execute(.exited(status: 2)) == ["finish failed: each[1]/start: zk2: exit status 2"])
     }
 
     @Test func `running iterations are stopped after the failure that ends the loop`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
         let other = try run.begin(on: "zk2")
-        #expect(try run.carryOut(.exited(status: 1), on: "zk1") == ["stop"])
+        #expect(try run.execute(.exited(status: 1), on: "zk1") == ["stop"])
         #expect(try run.ended(other, .stopped) == ["finish failed: each[0]/start: zk1: exit status 1"])
     }
 
@@ -90,7 +90,7 @@ import Testing
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
         let other = try run.begin(on: "zk2")
-        #expect(try run.carryOut(.exited(status: 1), on: "zk1") == ["stop"])
+        #expect(try run.execute(.exited(status: 1), on: "zk1") == ["stop"])
         #expect(try run.restart() == ["inquire start zookeeper on zk2", "stop"])
         try run.ended(other, .inDoubt(reason: "zk2 does not answer"))
         #expect(run.left.last == "each in_doubt: each[1]/start: zk2: zk2 does not answer")
@@ -99,15 +99,15 @@ import Testing
     @Test func `a tolerated failure still fails the loop at its end`() throws {
         var run = try Transcript(Self.text(", serial: 3, stop_after_failures: 3"))
         try run.start()
-        try run.carryOut(.exited(status: 1), on: "zk1")
-        try run.carryOut(on: "zk2")
-        try run.carryOut(on: "zk3")
+        try run.execute(.exited(status: 1), on: "zk1")
+        try run.execute(on: "zk2")
+        try run.execute(on: "zk3")
         try run.probed([:])
         #expect(try run.probed([:]) == ["finish failed: each[0]/start: zk1: exit status 1"])
     }
 
     @Test func `the outcome of each iteration can be read afterwards`() throws {
-        let tell =
+        let notify =
             "\n" + """
                       if_failed: tell
                   - id: tell
@@ -115,11 +115,11 @@ import Testing
                       channels: [oncall]
                       message: "${{ steps.each.items.map(i, i.outcome) }} ${{ steps.each.outcome }}"
                 """
-        var run = try Transcript(Self.text(after: tell.replacing("      if_failed", with: "    if_failed")))
+        var run = try Transcript(Self.text(after: notify.replacing("      if_failed", with: "    if_failed")))
         try run.start()
-        try run.carryOut()
+        try run.execute()
         try run.probed([:])
-        #expect(try run.carryOut(.exited(status: 1)) == ["tell oncall: [succeeded, failed, ] failed"])
+        #expect(try run.execute(.exited(status: 1)) == ["tell oncall: [succeeded, failed, ] failed"])
     }
 
     @Test func `a finish in a loop stops the other iterations, then ends the run`() throws {
@@ -181,19 +181,19 @@ import Testing
             )
         )
         #expect(try run.start() == ["tell oncall: zk1 1"])
-        #expect(try run.told() == ["tell oncall: zk1 2"])
-        #expect(try run.told() == ["tell oncall: zk2 1"])
-        #expect(run.machine.stepsUnderWay == ["outer", "outer[1]/inner", "outer[1]/inner[0]/say"])
-        try run.told()
-        #expect(try run.told() == ["finish succeeded"])
+        #expect(try run.notified() == ["tell oncall: zk1 2"])
+        #expect(try run.notified() == ["tell oncall: zk2 1"])
+        #expect(run.machine.runningSteps == ["outer", "outer[1]/inner", "outer[1]/inner[0]/say"])
+        try run.notified()
+        #expect(try run.notified() == ["finish succeeded"])
     }
 
     @Test func `an iteration in doubt waits for an operator while the others continue`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the link broke"), on: "zk1")
+        try run.execute(.inDoubt(reason: "the link broke"), on: "zk1")
         #expect(run.machine.doubts.map(\.step) == ["each[0]/start"])
-        try run.carryOut(on: "zk2")
+        try run.execute(on: "zk2")
         #expect(try run.probed([:]) == ["act start zookeeper on zk3"])
         #expect(try run.settle("each[0]/start", happened: true) == ["probe tcp client on zk1"])
     }

@@ -44,7 +44,7 @@ import Testing
             ]
         )
         for node in ["zk2", "zk3", "zk1"] as [NodeName] {
-            try run.carryOut(on: node)
+            try run.execute(on: node)
         }
         #expect(
             run.acts.map(\.step) == [
@@ -60,9 +60,9 @@ import Testing
     @Test func `a failure stops no other branch, and fails the step once all have ended`() throws {
         var run = try Transcript(Self.text(after: Self.report, keys: "    if_failed: tell"))
         try run.start()
-        #expect(try run.carryOut(.exited(status: 1), on: "zk2") == [])
-        #expect(try run.carryOut(on: "zk1") == ["probe tcp client on zk1"])
-        try run.carryOut(on: "zk3")
+        #expect(try run.execute(.exited(status: 1), on: "zk2") == [])
+        #expect(try run.execute(on: "zk1") == ["probe tcp client on zk1"])
+        try run.execute(on: "zk3")
         #expect(try run.probed([:]) == [])
         #expect(try run.probed([:]) == ["tell oncall: succeeded false 'succeeded'"])
         #expect(
@@ -76,7 +76,7 @@ import Testing
     @Test func `when one success is enough, the other branches are stopped and confirmed`() throws {
         var run = try Transcript(Self.text("any", after: Self.report))
         try run.start()
-        try run.carryOut(on: "zk1")
+        try run.execute(on: "zk1")
         let second = try run.begin(on: "zk2")
         // The third command was requested but has not started, so it is dropped without contacting the host.
         #expect(try run.probed([:]) == ["stop"])
@@ -86,9 +86,9 @@ import Testing
     @Test func `the join sets how many branches must succeed`() throws {
         var run = try Transcript(Self.text("2", after: Self.report))
         try run.start()
-        try run.carryOut(.exited(status: 1), on: "zk1")
-        try run.carryOut(on: "zk2")
-        try run.carryOut(on: "zk3")
+        try run.execute(.exited(status: 1), on: "zk1")
+        try run.execute(on: "zk2")
+        try run.execute(on: "zk3")
         #expect(try run.probed([:]) == [])
         #expect(try run.probed([:]) == ["tell oncall: failed true 'succeeded'"])
         #expect(run.left.contains { $0.hasPrefix("all_three succeeded: branch 'zk1': ") }, "\(run.left)")
@@ -97,10 +97,10 @@ import Testing
     @Test func `too few successes fail the step after the last branch ends`() throws {
         var run = try Transcript(Self.text("2"))
         try run.start()
-        try run.carryOut(.exited(status: 1), on: "zk1")
-        try run.carryOut(.exited(status: 1), on: "zk2")
+        try run.execute(.exited(status: 1), on: "zk1")
+        try run.execute(.exited(status: 1), on: "zk2")
         #expect(run.finish == nil)
-        try run.carryOut(on: "zk3")
+        try run.execute(on: "zk3")
         let lines = try run.probed([:])
         #expect(lines.first?.hasPrefix("finish failed: branch 'zk1': ") == true, "\(lines)")
     }
@@ -109,7 +109,7 @@ import Testing
     @Test func `a branch that is stopped and in doubt makes the step in doubt`() throws {
         var run = try Transcript(Self.text("any", after: Self.report, keys: "    if_in_doubt: tell"))
         try run.start()
-        try run.carryOut(on: "zk1")
+        try run.execute(on: "zk1")
         let second = try run.begin(on: "zk2")
         try run.probed([:])
         #expect(
@@ -166,7 +166,7 @@ import Testing
         var run = try Transcript(Self.text())
         try run.start()
         try run.begin(on: "zk1")
-        try run.carryOut(on: "zk2")
+        try run.execute(on: "zk2")
         #expect(
             try run.restart() == [
                 "inquire start zookeeper on zk1", "probe tcp client on zk2", "act start zookeeper on zk3",

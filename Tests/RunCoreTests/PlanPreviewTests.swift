@@ -111,7 +111,7 @@ import Testing
         let each = try #require(preview.steps.first { $0.state.step == "each" })
         #expect(each.elements == rounds)
         #expect(each.worst == rounds.map { .minutes(Int64($0)) } ?? PlanPreview.endless)
-        #expect((preview.boundlessText == nil) == (rounds != nil))
+        #expect((preview.unboundedReason == nil) == (rounds != nil))
     }
 
     @Test func `a duration known only at run time is unbounded without a deadline`() throws {
@@ -121,10 +121,10 @@ import Testing
               - id: rest
                 pause: duration(steps.ask.results[0].body)
             """
-        let text = try #require(self.preview(steps).boundlessText)
+        let text = try #require(self.preview(steps).unboundedReason)
         #expect(text.hasPrefix("unbounded: the duration of 'rest' depends on 'duration(steps.ask.results[0].body)'"))
         let bounded = try self.preview("\(steps)\n    deadline: 10m")
-        #expect(bounded.boundlessText == nil && bounded.longest < .minutes(11))
+        #expect(bounded.unboundedReason == nil && bounded.longest < .minutes(11))
     }
 
     @Test func `the best case is the shortest successful path`() throws {
@@ -199,11 +199,13 @@ import Testing
             6
         ),
     ])
-    func `the worst case includes every probe that a condition may wait for`(step: String, looks: Int) throws {
+    func `the worst case includes every probe that a condition may wait for`(step: String, probeRounds: Int) throws {
         func longest(_ condition: String) throws -> Milliseconds {
             try self.preview("  - { id: it, \(step.replacing("CONDITION", with: "'\(condition)'")) }").longest
         }
-        #expect(try longest("some.all(n, n.serving)") == longest("size(some) > 1") + Inventory.lookTimeout * looks)
+        #expect(
+            try longest("some.all(n, n.serving)") == longest("size(some) > 1") + Inventory.probeTimeout * probeRounds
+        )
     }
 
     @Test(arguments: [

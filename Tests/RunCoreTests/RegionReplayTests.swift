@@ -77,7 +77,7 @@ import Testing
         return try Transcript(text, calling: ["inner.yaml": callee])
     }
 
-    private static func finish(_ world: inout World, _ picker: inout some Picker) throws {
+    private static func finish(_ world: inout SimulatedEnvironment, _ picker: inout some Picker) throws {
         var steps = 0
         while try world.step(&picker) {
             steps += 1
@@ -92,7 +92,7 @@ import Testing
         var dice = SeededGenerator(seed: UInt64(5_000 + seed))
         var run = try Self.everything()
         try run.start()
-        var world = World(run, crashes: seed % 4, cancels: seed % 3 == 0 ? 1 : 0, isUnordered: true)
+        var world = SimulatedEnvironment(run, crashes: seed % 4, cancels: seed % 3 == 0 ? 1 : 0, isUnordered: true)
         try Self.finish(&world, &dice)
         #expect(world.run.finish != nil)
         #expect(world.run.machine.wakeAt == nil)
@@ -110,11 +110,11 @@ import Testing
         let fresh = try Self.everything()
         var run = fresh
         try run.start()
-        var world = World(run, crashes: 0, cancels: seed % 2, isUnordered: true)
+        var world = SimulatedEnvironment(run, crashes: 0, cancels: seed % 2, isUnordered: true)
         try Self.finish(&world, &dice)
         let events = world.run.events
         for length in 1...events.count {
-            var resumed = try World(after: Array(events.prefix(length)), of: fresh)
+            var resumed = try SimulatedEnvironment(after: Array(events.prefix(length)), of: fresh)
             let began = Set(
                 resumed.run.events.compactMap { if case .began(let effect, _) = $0 { effect } else { nil } }
             )

@@ -19,7 +19,7 @@ private struct FirstPicker: Picker {
 @Suite struct ReplayTests {
     private static let stepLimit = 3_000
 
-    private static func finish(_ world: inout World, _ picker: inout some Picker) throws -> Int {
+    private static func finish(_ world: inout SimulatedEnvironment, _ picker: inout some Picker) throws -> Int {
         var steps = 0
         while try world.step(&picker) {
             steps += 1
@@ -35,7 +35,7 @@ private struct FirstPicker: Picker {
         var dice = SeededGenerator(seed: UInt64(seed))
         var run = try Transcript.ofEverything()
         try run.start()
-        var world = World(run, crashes: seed % 4, cancels: seed % 3 == 0 ? 1 : 0, isUnordered: true)
+        var world = SimulatedEnvironment(run, crashes: seed % 4, cancels: seed % 3 == 0 ? 1 : 0, isUnordered: true)
         _ = try Self.finish(&world, &dice)
         let reason = try #require(world.run.finish).reason
         #expect(world.run.machine.outcome != .cancelled || reason.hasPrefix("cancelled by"))
@@ -51,12 +51,12 @@ private struct FirstPicker: Picker {
         let fresh = try Transcript.ofEverything()
         var run = fresh
         try run.start()
-        var world = World(run, crashes: 0, cancels: seed % 2, isUnordered: true)
+        var world = SimulatedEnvironment(run, crashes: 0, cancels: seed % 2, isUnordered: true)
         _ = try Self.finish(&world, &dice)
         let events = world.run.events
         for length in 1...events.count {
             let prefix = Array(events.prefix(length))
-            var resumed = try World(after: prefix, of: fresh)
+            var resumed = try SimulatedEnvironment(after: prefix, of: fresh)
             let began = Set(
                 resumed.run.events.compactMap { if case .began(let effect, _) = $0 { effect } else { nil } }
             )
@@ -76,7 +76,7 @@ private struct FirstPicker: Picker {
         var dice = SeededGenerator(seed: 7)
         var run = try Transcript.ofEverything()
         try run.start()
-        var world = World(run, crashes: 0, cancels: 0, isUnordered: true)
+        var world = SimulatedEnvironment(run, crashes: 0, cancels: 0, isUnordered: true)
         var states = [world.run.machine]
         while try world.step(&dice) {
             states.append(world.run.machine)
@@ -108,18 +108,18 @@ private struct FirstPicker: Picker {
         )
         let fresh = try Transcript(text)
         var choices = Choices()
-        var worlds = 0
+        var clusterStates = 0
         var ends: Set<RunOutcome> = []
         while choices.advance() {
             var run = fresh
             try run.start()
-            var world = World(run, crashes: 1, cancels: 0, isUnordered: false)
+            var world = SimulatedEnvironment(run, crashes: 1, cancels: 0, isUnordered: false)
             _ = try Self.finish(&world, &choices)
             ends.insert(try #require(world.run.machine.outcome))
-            worlds += 1
-            try #require(worlds < 200_000, "the world is too large to be walked")
+            clusterStates += 1
+            try #require(clusterStates < 200_000, "the world is too large to be walked")
         }
         #expect(ends == [.succeeded, .failed])
-        #expect(worlds > 1_000, "\(worlds)")
+        #expect(clusterStates > 1_000, "\(clusterStates)")
     }
 }

@@ -36,7 +36,7 @@ import Testing
         }
         #expect(request.headers == [Action.Variable(name: "X-Run", value: "r1")])
         #expect(request.body?.value == "a=2")
-        let lines = try run.carryOut(.exited(status: 201), output: "{\"tasks\": [{\"id\": 7}]}")
+        let lines = try run.execute(.exited(status: 201), output: "{\"tasks\": [{\"id\": 7}]}")
         #expect(lines == ["tell oncall: 201 7 {\"tasks\": [{\"id\": 7}]}"])
     }
 
@@ -44,7 +44,7 @@ import Testing
     func `a 2xx status is success by default`(status: Int, isFine: Bool) throws {
         var run = try Self.run("method: POST, effect: changes")
         try run.start()
-        let lines = try run.carryOut(.exited(status: status))
+        let lines = try run.execute(.exited(status: status))
         #expect(
             lines == [isFine ? "tell oncall: succeeded" : "finish failed: the engine's machine: answered \(status)"]
         )
@@ -53,10 +53,10 @@ import Testing
     @Test func `a request can list its successful statuses`() throws {
         var run = try Self.run("method: POST, effect: changes, expect_status: [202, 400..404]")
         try run.start()
-        #expect(try run.carryOut(.exited(status: 403)) == ["tell oncall: succeeded"])
+        #expect(try run.execute(.exited(status: 403)) == ["tell oncall: succeeded"])
         run = try Self.run("method: POST, effect: changes, expect_status: 202")
         try run.start()
-        #expect(try run.carryOut(.exited(status: 200)) == ["finish failed: the engine's machine: answered 200"])
+        #expect(try run.execute(.exited(status: 200)) == ["finish failed: the engine's machine: answered 200"])
     }
 
     // A gateway error does not prove that nothing happened.
@@ -64,12 +64,12 @@ import Testing
     func `a gateway error leaves the request in doubt`(status: Int) throws {
         var run = try Self.run("method: POST, effect: changes")
         try run.start()
-        #expect(try run.carryOut(.exited(status: status)) == [])
+        #expect(try run.execute(.exited(status: status)) == [])
         #expect(run.machine.doubts.map(\.step) == ["ask"])
         run = try Self.run(status == 502 ? "method: GET" : "effect: changes, repeat: safe")
         try run.start()
         #expect(
-            try run.carryOut(.exited(status: status)) == ["finish failed: the engine's machine: answered \(status)"]
+            try run.execute(.exited(status: status)) == ["finish failed: the engine's machine: answered \(status)"]
         )
     }
 
@@ -79,14 +79,14 @@ import Testing
             step: "    verify: { http: { url: \"http://control/state\" }, expect: result.status == 200 }"
         )
         try run.start()
-        #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == ["probe http http://control/state"])
+        #expect(try run.execute(.inDoubt(reason: "the link broke")) == ["probe http http://control/state"])
         #expect(try run.probed([:], engine: ["status": .int(200)]) == ["tell oncall: succeeded"])
     }
 
     @Test func `a request in doubt without verification waits for an operator`() throws {
         var run = try Self.run("method: POST, effect: changes")
         try run.start()
-        #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == [])
+        #expect(try run.execute(.inDoubt(reason: "the link broke")) == [])
         #expect(try run.settle("ask", happened: true) == ["tell oncall: succeeded"])
     }
 
@@ -94,9 +94,9 @@ import Testing
         var run = try Self.run("method: GET", step: "    retry: { attempts: 2, initial: 5s }")
         try run.start()
         #expect(run.acts.first?.repeating == .safe)
-        #expect(try run.carryOut(.exited(status: 0)) == [])
+        #expect(try run.execute(.exited(status: 0)) == [])
         #expect(try run.wake() == ["act GET http://control/lab #2"])
-        #expect(try run.carryOut(.exited(status: 200)) == ["tell oncall: succeeded"])
+        #expect(try run.execute(.exited(status: 200)) == ["tell oncall: succeeded"])
     }
 
     @Test func `a retry gets a new idempotency key, and a resume keeps the key`() throws {
@@ -136,7 +136,7 @@ import Testing
         for (output, word) in [("<html>", "no JSON"), ("[1", "no JSON")] {
             var run = try Self.run("method: GET", after: "${{ steps.ask.result.json.x }}")
             try run.start()
-            let lines = try run.carryOut(.exited(status: 200), output: output)
+            let lines = try run.execute(.exited(status: 200), output: output)
             #expect(lines.first?.contains(word) == true, "\(lines)")
         }
     }

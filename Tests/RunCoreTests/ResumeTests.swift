@@ -97,7 +97,7 @@ import Testing
         try run.start()
         try run.restart()
         try run.restart()
-        try run.carryOut(.exited(status: 1))
+        try run.execute(.exited(status: 1))
         #expect(try run.wake() == ["act start zookeeper on zk1 #2"])
     }
 
@@ -106,7 +106,7 @@ import Testing
             runbook(Self.act + "\n    verify: { tcp: { port: client }, expect: result.open, every: 10s }")
         )
         try run.start()
-        try run.carryOut()
+        try run.execute()
         #expect(try run.restart() == ["probe tcp client on zk1"])
         try run.probed(serving(down: ["zk1"]))
         #expect(try run.restart() == [])
@@ -160,7 +160,7 @@ import Testing
             )
         )
         try run.start()
-        try run.carryOut(.inDoubt(reason: "the link broke"))
+        try run.execute(.inDoubt(reason: "the link broke"))
         #expect(try run.restart() == [])
     }
 
@@ -194,9 +194,9 @@ import Testing
         let act = try run.begin()
         try run.restart()
         #expect(try run.ended(act, .notSent(reason: "there is no receipt")) == ["act start zookeeper on zk1 #2"])
-        try run.carryOut(.exited(status: 1))
+        try run.execute(.exited(status: 1))
         #expect(try run.wake() == ["act start zookeeper on zk1 #3"])
-        #expect(try run.carryOut(.exited(status: 1)).first?.hasPrefix("finish failed") == true)
+        #expect(try run.execute(.exited(status: 1)).first?.hasPrefix("finish failed") == true)
         #expect(Set(run.acts.map(\.effect)).count == 3)
     }
 

@@ -76,7 +76,7 @@ struct Transcript {
         case .act(let act):
             self.acts.append(act)
             self.open.append(effect)
-        case .observe, .probe, .inquire, .stop, .openGate, .tell: self.open.append(effect)
+        case .observe, .probe, .inquire, .stop, .openGate, .notify: self.open.append(effect)
         }
     }
 
@@ -182,7 +182,7 @@ struct Transcript {
 
     /// Starts a command and completes it.
     @discardableResult
-    mutating func carryOut(
+    mutating func execute(
         _ ending: CommandReport.Ending = .exited(status: 0),
         on target: NodeName? = nil,
         output: String = "",
@@ -199,20 +199,20 @@ struct Transcript {
     }
 
     @discardableResult
-    mutating func told(
+    mutating func notified(
         failing: [String] = [],
         at location: Testing.SourceLocation = #_sourceLocation
     ) throws -> [String] {
         let index = try #require(
-            self.open.firstIndex { if case .tell = $0 { true } else { false } },
+            self.open.firstIndex { if case .notify = $0 { true } else { false } },
             "nothing is to be told",
             sourceLocation: location
         )
-        guard case .tell(let notice) = self.open.remove(at: index) else {
+        guard case .notify(let notice) = self.open.remove(at: index) else {
             return []
         }
         let deliveries = notice.channels.map { Delivery(channel: $0, failure: failing.contains($0) ? "no route" : nil) }
-        return try self.send(.told(notice.id, deliveries: deliveries, at: self.now))
+        return try self.send(.notified(notice.id, deliveries: deliveries, at: self.now))
     }
 
     @discardableResult
@@ -296,7 +296,7 @@ extension RunEffect {
         case .stop: "stop"
         case .openGate(let gate): "ask \(gate.step) \(gate.needed): \(gate.message)"
         case .closeGate(let key): "close \(key)"
-        case .tell(let notice): "tell \(notice.channels.joined(separator: " ")): \(notice.message)"
+        case .notify(let notice): "tell \(notice.channels.joined(separator: " ")): \(notice.message)"
         case .note: "note"
         case .finish(let outcome, let reason): "finish \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
         }
@@ -333,7 +333,7 @@ extension Inventory {
             var node = Node(name: NodeName("zk\(number)"), host: "10.0.0.\(number)", roles: ["zookeeper"])
             node.id = number
             node.ports = ["client": 2181]
-            node.dataFolder = "/var/lib/zookeeper"
+            node.dataDir = "/var/lib/zookeeper"
             node.datacenter = number == 3 ? "south" : "north"
             return node
         }

@@ -32,20 +32,20 @@ import Testing
         var run = try Transcript(runbook(Self.stopAndFail) + Self.ending + end)
         try run.start()
         for _ in 1...5 {
-            try run.carryOut()
+            try run.execute()
         }
         return run
     }
 
     @Test func `completed actions are undone one at a time in reverse order`() throws {
         var run = try Self.failing()
-        #expect(try run.carryOut(.exited(status: 1)) == ["act unmark zk3 on zk3"])
-        #expect(try run.carryOut() == ["act unmark zk2 on zk2"])
-        #expect(try run.carryOut() == ["act unmark zk1 on zk1"])
-        #expect(try run.carryOut() == ["act start kafka on b2"])
-        #expect(try run.carryOut() == ["act start kafka on b1"])
-        #expect(try run.carryOut() == ["tell oncall: the engine's machine: exit status 1"])
-        #expect(try run.told().first?.hasPrefix("finish failed") == true)
+        #expect(try run.execute(.exited(status: 1)) == ["act unmark zk3 on zk3"])
+        #expect(try run.execute() == ["act unmark zk2 on zk2"])
+        #expect(try run.execute() == ["act unmark zk1 on zk1"])
+        #expect(try run.execute() == ["act start kafka on b2"])
+        #expect(try run.execute() == ["act start kafka on b1"])
+        #expect(try run.execute() == ["tell oncall: the engine's machine: exit status 1"])
+        #expect(try run.notified().first?.hasPrefix("finish failed") == true)
         #expect(
             run.acts.suffix(5).map(\.step) == [
                 "undo/each[2]/mark", "undo/each[1]/mark", "undo/each[0]/mark", "undo/stop", "undo/stop",
@@ -57,8 +57,8 @@ import Testing
     @Test func `an action is undone only on the targets where it ran`() throws {
         var run = try Transcript(runbook(Self.stopAndFail) + Self.ending)
         try run.start()
-        try run.carryOut()
-        #expect(try run.carryOut(.exited(status: 1)) == ["act start kafka on b1"])
+        try run.execute()
+        #expect(try run.execute(.exited(status: 1)) == ["act start kafka on b1"])
     }
 
     @Test func `an action is undone even if its verification failed`() throws {
@@ -71,7 +71,7 @@ import Testing
             """
         var run = try Transcript(runbook(stop) + Self.ending)
         try run.start()
-        try run.carryOut()
+        try run.execute()
         #expect(try run.probed(serving("zk1")) == ["act start zookeeper on zk1"])
         #expect(run.acts.last?.step == "undo/stop")
     }
@@ -80,10 +80,10 @@ import Testing
         for happened in [true, false] {
             var run = try Transcript(runbook(Self.stopAndFail) + Self.ending)
             try run.start()
-            try run.carryOut(.inDoubt(reason: "the link broke"))
+            try run.execute(.inDoubt(reason: "the link broke"))
             try run.settle("stop", happened: happened)
             if happened {
-                #expect(try run.carryOut(.exited(status: 1)) == ["act start kafka on b1"])
+                #expect(try run.execute(.exited(status: 1)) == ["act start kafka on b1"])
             } else {
                 #expect(run.openLines == ["tell oncall: b1: lin confirmed that the command did not happen: I looked"])
             }
@@ -98,22 +98,22 @@ import Testing
     // A partial undo needs an operator's attention.
     @Test func `a failed undo stops the rollback and escalates the run`() throws {
         var run = try Self.failing()
-        try run.carryOut(.exited(status: 1))
-        try run.carryOut()
-        let lines = try run.carryOut(.exited(status: 7))
+        try run.execute(.exited(status: 1))
+        try run.execute()
+        let lines = try run.execute(.exited(status: 7))
         let reason =
             "the undoing stopped: undo/each[1]/mark: zk2: exit status 7; not undone: each[1]/mark, each[0]/mark, stop"
         #expect(lines == ["tell oncall: the engine's machine: exit status 1; \(reason)"])
-        #expect(try run.told().first?.hasPrefix("finish escalated: ") == true)
+        #expect(try run.notified().first?.hasPrefix("finish escalated: ") == true)
     }
 
     @Test(arguments: ["succeeded", "not_needed", "failed"], ["rolled back", "${{ run.reason }}"])
     func `a finish does not hide a stopped rollback`(outcome: String, message: String) throws {
         let end = "    - { id: end, finish: { outcome: \(outcome), message: '\(message)' } }\n"
         var run = try Self.failing(endingWith: end)
-        try run.carryOut(.exited(status: 1))
-        try run.carryOut(.exited(status: 7))
-        let last = try #require(try run.told().first)
+        try run.execute(.exited(status: 1))
+        try run.execute(.exited(status: 7))
+        let last = try #require(try run.notified().first)
         #expect(last.hasPrefix("finish escalated: ") && last.ranges(of: "not undone").count == 1, "\(last)")
     }
 
@@ -132,26 +132,26 @@ import Testing
             ) + Self.ending
         var run = try Transcript(text)
         try run.start()
-        try run.carryOut(on: "b1")
-        try run.carryOut(.inDoubt(reason: "the link broke"), on: "b2")
-        #expect(try run.carryOut(.exited(status: 1)) == ["act start kafka on b1"])
-        let lines = try run.carryOut()
+        try run.execute(on: "b1")
+        try run.execute(.inDoubt(reason: "the link broke"), on: "b2")
+        #expect(try run.execute(.exited(status: 1)) == ["act start kafka on b1"])
+        let lines = try run.execute()
         #expect(lines.count == 1)
         #expect(lines.first?.contains("it is in doubt whether stop happened: b2: the link broke") == true, "\(lines)")
-        #expect(try run.told().first?.hasPrefix("finish escalated: ") == true)
+        #expect(try run.notified().first?.hasPrefix("finish escalated: ") == true)
     }
 
     @Test func `an undo in doubt waits for an operator like any action`() throws {
         var run = try Self.failing()
-        try run.carryOut(.exited(status: 1))
-        #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == [])
+        try run.execute(.exited(status: 1))
+        #expect(try run.execute(.inDoubt(reason: "the link broke")) == [])
         #expect(run.machine.doubts.map(\.step) == ["undo/each[2]/mark"])
         #expect(try run.settle("undo/each[2]/mark", happened: true) == ["act unmark zk2 on zk2"])
     }
 
     @Test func `a cancel stops the rollback`() throws {
         var run = try Self.failing()
-        try run.carryOut(.exited(status: 1))
+        try run.execute(.exited(status: 1))
         let act = try run.begin()
         #expect(try run.cancel() == ["stop"])
         let lines = try run.ended(act, .stopped)
@@ -161,8 +161,8 @@ import Testing
 
     @Test func `another engine resumes the rollback`() throws {
         var run = try Self.failing()
-        try run.carryOut(.exited(status: 1))
-        try run.carryOut()
+        try run.execute(.exited(status: 1))
+        try run.execute()
         try run.begin()
         #expect(try run.restart() == ["inquire unmark zk2 on zk2"])
         let act = try #require(run.acts.last)
@@ -196,19 +196,19 @@ import Testing
     @Test func `the caller undoes a called runbook's actions in that runbook's scope`() throws {
         var run = try Self.calling()
         try run.start()
-        try run.carryOut()
-        try run.carryOut()
-        #expect(try run.carryOut(.exited(status: 1)) == ["act start kafka on b2", "act start kafka on b1"])
+        try run.execute()
+        try run.execute()
+        #expect(try run.execute(.exited(status: 1)) == ["act start kafka on b2", "act start kafka on b1"])
         #expect(run.acts.last?.step == "undo/drain/out")
     }
 
     @Test func `the undo of a call replaces those of its steps`() throws {
         var run = try Self.calling("    undo: { run: { local: true, command: [refill], effect: changes } }")
         try run.start()
-        try run.carryOut()
-        try run.carryOut()
-        #expect(try run.carryOut(.exited(status: 1)) == ["act refill"])
-        #expect(try run.carryOut().first?.hasPrefix("tell oncall") == true)
+        try run.execute()
+        try run.execute()
+        #expect(try run.execute(.exited(status: 1)) == ["act refill"])
+        #expect(try run.execute().first?.hasPrefix("tell oncall") == true)
     }
 
     @Test func `the caller undoes nothing if the called runbook's rollback stopped`() throws {
@@ -219,10 +219,10 @@ import Testing
             calling: ["inner.yaml": "runbook: inner\n\(head)  - { id: fail, \(act) }\n"]
         )
         try run.start()
-        try run.carryOut()
-        try run.carryOut()
-        try run.carryOut(.exited(status: 1))
-        let last = try #require(try run.carryOut(.exited(status: 1)).first)
+        try run.execute()
+        try run.execute()
+        try run.execute(.exited(status: 1))
+        let last = try #require(try run.execute(.exited(status: 1)).first)
         #expect(last.hasPrefix("finish escalated") && last.hasSuffix("not undone: inner, first"), "\(last)")
     }
 
@@ -238,8 +238,8 @@ import Testing
             calling: ["inner.yaml": inner]
         )
         try run.start()
-        try run.carryOut()
-        try run.carryOut(.exited(status: 1))
+        try run.execute()
+        try run.execute(.exited(status: 1))
         let undo = try #require(run.acts.last)
         try run.send(.began(undo.effect, at: run.now))
         #expect(try run.wake() == [])
@@ -272,9 +272,9 @@ import Testing
             ]
         )
         try run.start()
-        try run.carryOut()
-        try run.carryOut(.exited(status: 1))
-        try run.carryOut()
+        try run.execute()
+        try run.execute(.exited(status: 1))
+        try run.execute()
         #expect(run.finish?.outcome == .failed && run.acts.count == 3)
     }
 }

@@ -35,7 +35,7 @@ import Testing
         #expect(try run.start() == ["probe zookeeper on zk1 zk2 zk3"])
         let lines = try run.probed(serving("zk1", down: ["zk2", "zk3"]))
         #expect(lines == ["tell oncall: [zk1] of 3"])
-        #expect(try run.told() == ["finish succeeded"])
+        #expect(try run.notified() == ["finish succeeded"])
     }
 
     @Test func `settings and clusters come from the run's binding`() throws {
@@ -50,8 +50,8 @@ import Testing
                 head: "settings: { rest: { type: duration, default: 2m } }"
             )
         )
-        let told = try #require(try run.start().first)
-        #expect(told.hasPrefix("tell oncall: rests 2m, of (unknown: "), "\(told)")
+        let notified = try #require(try run.start().first)
+        #expect(notified.hasPrefix("tell oncall: rests 2m, of (unknown: "), "\(notified)")
     }
 
     @Test func `the fields of an unresponsive target are unknown`() throws {
@@ -206,8 +206,8 @@ import Testing
             )
         )
         try run.start()
-        #expect(try run.carryOut(.exited(status: 7)) == ["tell oncall phone: act: zk1: exit status 7"])
-        #expect(try run.told(failing: ["oncall", "phone"]) == ["finish escalated: zk1: exit status 7"])
+        #expect(try run.execute(.exited(status: 7)) == ["tell oncall phone: act: zk1: exit status 7"])
+        #expect(try run.notified(failing: ["oncall", "phone"]) == ["finish escalated: zk1: exit status 7"])
         #expect(run.left[1] == "tell failed: oncall: no route; phone: no route")
     }
 
@@ -225,10 +225,12 @@ import Testing
         )
         var run = try Transcript(text)
         try run.start()
-        #expect(try run.told(failing: ["phone"]) == ["finish succeeded"])
+        #expect(try run.notified(failing: ["phone"]) == ["finish succeeded"])
         run = try Transcript(text)
         try run.start()
-        #expect(try run.told(failing: ["phone", "oncall"]) == ["finish escalated: oncall: no route; phone: no route"])
+        #expect(
+            try run.notified(failing: ["phone", "oncall"]) == ["finish escalated: oncall: no route; phone: no route"]
+        )
     }
 
     @Test func `a message shows unknown values instead of blocking the run`() throws {

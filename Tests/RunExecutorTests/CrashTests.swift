@@ -45,15 +45,15 @@ import Testing
     @Test(arguments: Kind.allCases)
     func `every action runs once wherever the engine crashes`(kind: Kind) async throws {
         let binding = try PlanFixture.binding(Sample.everything)
-        let whole = Life(binding, hosts: self.fresh())
+        let whole = EngineIncarnation(binding, hosts: self.fresh())
         let outcome = try await whole.run()
         let deeds = self.deeds(whole.hosts)
         for record in 1...whole.journal.events.count {
-            let first = Life(binding, hosts: self.fresh(), fault: kind.fault(record))
+            let first = EngineIncarnation(binding, hosts: self.fresh(), fault: kind.fault(record))
             await #expect(throws: MemoryJournal.Failure.self) {
                 try await first.run()
             }
-            let second = Life(binding, hosts: first.hosts, history: first.journal.events)
+            let second = EngineIncarnation(binding, hosts: first.hosts, history: first.journal.events)
             #expect(try await second.run() == outcome, "\(kind) at record \(record)")
             #expect(self.deeds(first.hosts) == deeds, "\(kind) at record \(record)")
             #expect(Set(first.hosts.ledger.map(\.effect)).count == deeds.count, "\(kind) at record \(record)")
@@ -64,21 +64,21 @@ import Testing
     // The same holds when the resuming engine is killed too.
     @Test func `every action runs once when two engines crash`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
-        let whole = Life(binding, hosts: self.fresh())
+        let whole = EngineIncarnation(binding, hosts: self.fresh())
         let outcome = try await whole.run()
         let deeds = self.deeds(whole.hosts)
         let count = whole.journal.events.count
         for first in stride(from: 1, through: count, by: 2) {
             for distance in stride(from: 1, through: count, by: 3) {
-                let one = Life(binding, hosts: self.fresh(), fault: .crashAfter(record: first))
+                let one = EngineIncarnation(binding, hosts: self.fresh(), fault: .crashAfter(record: first))
                 _ = try? await one.run()
                 let history = one.journal.events
                 let kind: MemoryJournal.Fault =
                     distance % 2 == 0
                     ? .crashAfter(record: history.count + distance) : .refuse(record: history.count + distance)
-                let two = Life(binding, hosts: one.hosts, history: history, fault: kind)
+                let two = EngineIncarnation(binding, hosts: one.hosts, history: history, fault: kind)
                 _ = try? await two.run()
-                let three = Life(binding, hosts: one.hosts, history: two.journal.events)
+                let three = EngineIncarnation(binding, hosts: one.hosts, history: two.journal.events)
                 #expect(try await three.run() == outcome, "\(first), \(distance)")
                 #expect(self.deeds(one.hosts) == deeds, "\(first), \(distance)")
                 self.expectTruth(three.journal.events, one.hosts)
@@ -104,10 +104,10 @@ import Testing
     @Test func `a command that was never sent is resent without using a retry`() async throws {
         let text = Sample.oneCommand()
         let binding = try PlanFixture.binding(text, nodes: 1)
-        let first = Life(binding, fault: .crashAfter(record: 2))
+        let first = EngineIncarnation(binding, fault: .crashAfter(record: 2))
         _ = try? await first.run()
         #expect(first.hosts.ledger.isEmpty)
-        let second = Life(binding, hosts: first.hosts, history: first.journal.events)
+        let second = EngineIncarnation(binding, hosts: first.hosts, history: first.journal.events)
         #expect(try await second.run() == .succeeded)
         #expect(first.hosts.ledger.count == 1)
         #expect(first.hosts.inquiries.count == 1)
@@ -115,13 +115,13 @@ import Testing
 
     @Test func `a command that still runs is waited for, and not sent again`() async throws {
         let binding = try PlanFixture.binding(Sample.oneCommand(), nodes: 1)
-        let first = Life(binding, fault: .refuse(record: 3))
+        let first = EngineIncarnation(binding, fault: .refuse(record: 3))
         first.hosts.hold("act")
         let running = Task { try await first.run() }
         await first.hosts.waitForLedger(1)
         first.hosts.release("act")
         _ = try? await running.value
-        let second = Life(binding, hosts: first.hosts, history: first.journal.events)
+        let second = EngineIncarnation(binding, hosts: first.hosts, history: first.journal.events)
         #expect(try await second.run() == .succeeded)
         #expect(first.hosts.ledger.count == 1)
     }

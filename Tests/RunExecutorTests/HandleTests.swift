@@ -15,13 +15,13 @@ import Testing
         Vote(person: person, roles: ["sre"], decision: .granted, digest: gate.digest, comment: "")
     }
 
-    private func openGate(_ life: Life) async throws -> Gate {
+    private func openGate(_ life: EngineIncarnation) async throws -> Gate {
         await life.witness.wait { if case .openGate = $0 { true } else { false } }
         return try #require(await life.driver.handle.snapshot()?.openGates.first?.gate)
     }
 
     @Test func `votes open the gate, and each is durable when its voter is answered`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
         async let outcome = life.run()
         let gate = try await self.openGate(life)
         #expect(life.journal.status?.state == .waitingForApproval)
@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test func `a resolved trigger is journaled compatibly, and the run continues`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
         async let outcome = life.run()
         let gate = try await self.openGate(life)
         #expect(await life.submit { .triggerCleared(what: "alert Down", at: $0) })
@@ -55,7 +55,7 @@ import Testing
 
     @Test func `an unanswered gate closes at its deadline`() async throws {
         let clock = ManualClock()
-        let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: clock)
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.gate, nodes: 1), clock: clock)
         async let outcome = life.run()
         let gate = try await self.openGate(life)
         #expect(await clock.nextAlarm() == gate.deadline)
@@ -68,7 +68,7 @@ import Testing
 
     @Test func `setting the clock back delays a wake, and setting it forward fires it at once`() async throws {
         let clock = ManualClock()
-        let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: clock)
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.gate, nodes: 1), clock: clock)
         async let outcome = life.run()
         _ = try await self.openGate(life)
         _ = await clock.nextAlarm()
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test func `a cancel stops running commands, and the run ends when the host confirms`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.oneCommand(), nodes: 3), clock: ManualClock())
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.oneCommand(), nodes: 3), clock: ManualClock())
         life.hosts.hold("act")
         async let outcome = life.run()
         await life.hosts.waitForLedger(1)
@@ -94,20 +94,20 @@ import Testing
 
     @Test func `a cancel survives an engine crash`() async throws {
         let binding = try PlanFixture.binding(Sample.oneCommand(), nodes: 1)
-        let first = Life(binding, clock: ManualClock(), fault: .crashAfter(record: 3))
+        let first = EngineIncarnation(binding, clock: ManualClock(), fault: .crashAfter(record: 3))
         first.hosts.hold("act")
         let running = Task { try await first.run() }
         await first.hosts.waitForLedger(1)
         #expect(await first.submit { .cancelRequested(by: "me", because: "", at: $0) } == false, "its engine ended")
         _ = try? await running.value
-        let second = Life(binding, hosts: first.hosts, clock: ManualClock(), history: first.journal.events)
+        let second = EngineIncarnation(binding, hosts: first.hosts, clock: ManualClock(), history: first.journal.events)
         #expect(try await second.run() == .cancelled)
         #expect(first.hosts.ledger.count == 1)
         #expect(first.hosts.stops.count == 1)
     }
 
     @Test func `a finished run accepts no more input`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.oneCommand(), nodes: 1))
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.oneCommand(), nodes: 1))
         _ = try await life.run()
         let events = life.journal.events
         #expect(await life.submit { .cancelRequested(by: "me", because: "", at: $0) } == false)
@@ -117,7 +117,7 @@ import Testing
     // The inbox is bounded, and a request beyond its capacity is rejected immediately. The test submits more requests
     // than fit before the run takes any.
     @Test func `a snapshot requested early shows the started run, and a later one its outcome`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
         async let early = life.driver.handle.snapshot()
         async let outcome = life.run()
         #expect(await early?.outcome == nil)
@@ -128,14 +128,18 @@ import Testing
     }
 
     @Test func `a run whose journal failed gives no snapshot`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock(), fault: .refuse(record: 1))
+        let life = EngineIncarnation(
+            try PlanFixture.binding(Sample.gate, nodes: 1),
+            clock: ManualClock(),
+            fault: .refuse(record: 1)
+        )
         await #expect(throws: MemoryJournal.Failure.self) { try await life.run() }
         #expect(await life.driver.handle.snapshot() == nil)
     }
 
     @Test func `a full inbox refuses new input and keeps accepted input`() async throws {
         let room = 10_000
-        let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
         let answers = await withTaskGroup(of: Bool?.self) { group in
             for _ in 0..<room + 5 {
                 group.addTask { await life.submit { .cancelRequested(by: "me", because: "", at: $0) } }
@@ -161,9 +165,14 @@ import Testing
     @Test func `a command in doubt waits for an operator across engine restarts`() async throws {
         let binding = try PlanFixture.binding(Sample.oneCommand("effect: changes, repeat: never"), nodes: 1)
         for happened in [true, false] {
-            let first = Life(binding, fault: .crashAfter(record: 2))
+            let first = EngineIncarnation(binding, fault: .crashAfter(record: 2))
             _ = try? await first.run()
-            let second = Life(binding, hosts: first.hosts, clock: ManualClock(), history: first.journal.events)
+            let second = EngineIncarnation(
+                binding,
+                hosts: first.hosts,
+                clock: ManualClock(),
+                history: first.journal.events
+            )
             async let outcome = second.run()
             await second.witness.wait { if case .note(.inDoubt) = $0 { true } else { false } }
             #expect(second.journal.status?.state == .inDoubt)
@@ -177,7 +186,7 @@ import Testing
     @Test func `an open gate is reopened with its votes after a restart`() async throws {
         let binding = try PlanFixture.binding(Sample.gate, nodes: 1)
         let clock = ManualClock()
-        let first = Life(binding, clock: clock, fault: .refuse(record: 3))
+        let first = EngineIncarnation(binding, clock: clock, fault: .refuse(record: 3))
         let running = Task { try await first.run() }
         let gate = try await self.openGate(first)
         let ada = self.vote("ada", for: gate)
@@ -185,7 +194,7 @@ import Testing
         let lin = self.vote("lin", for: gate)
         #expect(await first.submit { .voted("allow", lin, at: $0) } == false, "it is not durable, so it was not taken")
         _ = try? await running.value
-        let second = Life(binding, hosts: first.hosts, clock: clock, history: first.journal.events)
+        let second = EngineIncarnation(binding, hosts: first.hosts, clock: clock, history: first.journal.events)
         async let outcome = second.run()
         #expect(try await self.openGate(second) == gate)
         #expect(await second.submit { .voted("allow", lin, at: $0) })

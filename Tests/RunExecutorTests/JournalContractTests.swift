@@ -10,7 +10,7 @@ import Testing
 
 @Suite struct JournalContractTests {
     @Test func `the began record is durable before the command reaches the host`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.everything))
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.everything))
         life.hosts.end("change n2", with: [.exited(status: 1)])
         #expect(try await life.run() == .succeeded)
         #expect(life.hosts.complaints.isEmpty)
@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test func `the end of one command and the beginning of the next share one append`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.everything))
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.everything))
         _ = try await life.run()
         let shared = life.journal.batches.contains { batch in
             batch.indices.dropLast().contains { index in
@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test func `effects run in the machine's order, after the flush`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.everything))
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.everything))
         _ = try await life.run()
         let began = life.journal.events.compactMap { if case .began(let id, _) = $0 { id } else { nil } }
         #expect(Set(life.hosts.ledger.map(\.effect)) == Set(began))
@@ -43,7 +43,7 @@ import Testing
 
     @Test func `the results of concurrent commands share one append, before later records`() async throws {
         let runbook = Sample.oneCommand("effect: changes, batch: { size: 3 }", step: "  - { id: rest, pause: 1s }")
-        let life = Life(try PlanFixture.binding(runbook, nodes: 3), companyWindow: .seconds(3_600))
+        let life = EngineIncarnation(try PlanFixture.binding(runbook, nodes: 3), batchWindow: .seconds(3_600))
         #expect(try await life.run() == .succeeded)
         let ends = life.journal.batches.map { $0.count { if case .ended = $0 { true } else { false } } }
         #expect(ends.filter { $0 > 0 } == [3], "\(life.journal.batches)")
@@ -53,14 +53,14 @@ import Testing
     // A snapshot shows nothing that a crash could lose. One command's end waits for a batch that never fills, and
     // taking a snapshot makes it durable.
     @Test func `a snapshot first flushes batched records`() async throws {
-        let life = Life(try PlanFixture.binding(Sample.pair(), nodes: 2), companyWindow: .seconds(3_600))
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.pair(), nodes: 2), batchWindow: .seconds(3_600))
         life.hosts.hold("change n2")
         async let outcome = life.run()
         await life.hosts.waitForLedger(2)
         while !life.journal.holds({ if case .ended = $0 { true } else { false } }) {
             let machine = try #require(await life.driver.handle.snapshot())
-            let isTold = life.journal.holds { if case .ended = $0 { true } else { false } }
-            #expect(machine.inFlight.count == 2 || isTold)
+            let isNotified = life.journal.holds { if case .ended = $0 { true } else { false } }
+            #expect(machine.inFlight.count == 2 || isNotified)
         }
         life.hosts.release("change n2")
         #expect(try await outcome == .succeeded)
@@ -69,9 +69,9 @@ import Testing
     // If this end were batched, it would not be reported until the other command ends, which here waits for it.
     @Test(.timeLimit(.minutes(5)))
     func `a result that cannot be recovered is flushed without batching`() async throws {
-        let life = Life(
+        let life = EngineIncarnation(
             try PlanFixture.binding(Sample.pair(", repeat: never"), nodes: 2),
-            companyWindow: .seconds(3_600)
+            batchWindow: .seconds(3_600)
         )
         life.hosts.hold("change n2")
         async let outcome = life.run()
@@ -85,10 +85,10 @@ import Testing
     // checks the ledger.
     @Test func `a journal write failure stops the run before any further effect`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
-        let whole = Life(binding)
+        let whole = EngineIncarnation(binding)
         _ = try await whole.run()
         for record in 1...whole.journal.events.count {
-            let life = Life(binding, fault: .refuse(record: record))
+            let life = EngineIncarnation(binding, fault: .refuse(record: record))
             await #expect(throws: MemoryJournal.Failure.self) {
                 try await life.run()
             }
@@ -102,9 +102,9 @@ import Testing
 
     @Test func `a run that has ended does nothing when it is driven again`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
-        let first = Life(binding)
+        let first = EngineIncarnation(binding)
         _ = try await first.run()
-        let second = Life(binding, hosts: first.hosts, history: first.journal.events)
+        let second = EngineIncarnation(binding, hosts: first.hosts, history: first.journal.events)
         let before = first.hosts.ledger
         #expect(try await second.run() == .succeeded)
         #expect(second.journal.batches.isEmpty)
@@ -114,7 +114,7 @@ import Testing
     @Test func `an invalid record sequence stops the run and is named`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
         let start = Instant(milliseconds: 1)
-        let life = Life(binding, history: [.started(at: start), .resumed(at: start), .started(at: start)])
+        let life = EngineIncarnation(binding, history: [.started(at: start), .resumed(at: start), .started(at: start)])
         let error = await #expect(throws: ReplayError.self) {
             try await life.run()
         }

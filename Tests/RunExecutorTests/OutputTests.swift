@@ -13,7 +13,7 @@ import Testing
     private static let text = String(repeating: "0123456789abcde\n", count: 8_192)
 
     /// Returns the bytes of output in a run's records, and the number of records that report truncation.
-    private static func kept(_ life: Life) -> (bytes: Int, cut: Int, shares: Set<Int>) {
+    private static func kept(_ life: EngineIncarnation) -> (bytes: Int, cut: Int, shares: Set<Int>) {
         var (bytes, cut) = (0, 0)
         var shares: Set<Int> = []
         for case .ended(_, let report, _) in life.journal.events {
@@ -44,7 +44,7 @@ import Testing
         runbook: String
     ) async throws {
         let binding = try PlanFixture.binding(runbook, nodes: 1_000)
-        let life = Life(binding)
+        let life = EngineIncarnation(binding)
         life.hosts.say(Self.text, by: "act")
         #expect(try await life.run() == .succeeded)
         let (bytes, cut, shares) = Self.kept(life)
@@ -68,12 +68,12 @@ import Testing
               - id: cut
                 finish: { outcome: escalated }
             """
-        let life = Life(try PlanFixture.binding(Sample.oneCommand(step: more)))
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.oneCommand(step: more)))
         life.hosts.say(Self.text, by: "act")
         #expect(try await life.run() == .escalated)
         let shares = Self.kept(life).shares
         #expect(shares.allSatisfy { $0 <= CommandReport.outputLimit && $0 > CommandReport.outputLimit - 64 })
-        let small = Life(try PlanFixture.binding(Sample.oneCommand(step: more)))
+        let small = EngineIncarnation(try PlanFixture.binding(Sample.oneCommand(step: more)))
         small.hosts.say("little", by: "act")
         #expect(try await small.run() == .succeeded)
     }

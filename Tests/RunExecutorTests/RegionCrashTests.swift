@@ -86,7 +86,7 @@ import Testing
         var binding = try PlanFixture.binding(Self.silenced, calling: ["inner.yaml": Self.callee])
         binding.requesterMayApprove = true
         let service = FakeService()
-        let whole = Life(binding, hosts: self.fresh(), service: service)
+        let whole = EngineIncarnation(binding, hosts: self.fresh(), service: service)
         let outcome = try await whole.run()
         let deeds = whole.hosts.ledger.map(\.description).sorted()
         #expect(outcome == .failed)
@@ -94,11 +94,11 @@ import Testing
         #expect(deeds.filter { $0.hasPrefix("undo/") }.count == 2, "\(deeds)")
         for record in 1...whole.journal.events.count {
             let service = FakeService()
-            let first = Life(binding, hosts: self.fresh(), service: service, fault: kind.fault(record))
+            let first = EngineIncarnation(binding, hosts: self.fresh(), service: service, fault: kind.fault(record))
             await #expect(throws: MemoryJournal.Failure.self) {
                 try await first.run()
             }
-            let second = Life(binding, hosts: first.hosts, service: service, history: first.journal.events)
+            let second = EngineIncarnation(binding, hosts: first.hosts, service: service, history: first.journal.events)
             #expect(try await second.run() == outcome, "\(kind) at record \(record)")
             #expect(first.hosts.ledger.map(\.description).sorted() == deeds, "\(kind) at record \(record)")
             #expect(service.ledger.count == 2, "\(kind) at record \(record): \(service.ledger)")
@@ -118,10 +118,10 @@ import Testing
                 """
         let binding = try PlanFixture.binding(text)
         let service = FakeService()
-        let first = Life(binding, service: service, fault: .refuse(record: 3))
+        let first = EngineIncarnation(binding, service: service, fault: .refuse(record: 3))
         _ = try? await first.run()
         #expect(service.ledger.count == 1)
-        let second = Life(binding, hosts: first.hosts, service: service, history: first.journal.events)
+        let second = EngineIncarnation(binding, hosts: first.hosts, service: service, history: first.journal.events)
         let running = Task { try await second.run() }
         await second.witness.wait { if case .note(.inDoubt) = $0 { true } else { false } }
         let settlement = Settlement(target: nil, happened: true, by: "lin", because: "the API says so")
@@ -157,7 +157,7 @@ import Testing
         let binding = try PlanFixture.binding(Self.withSecrets, secrets: ["token": .environment("TOKEN")])
         let service = FakeService()
         service.end("POST http://control/login", with: [.inDoubt(reason: "it said \(secret)")])
-        let life = Life(binding, service: service, secrets: RunSecrets(["token": Secret(secret)]))
+        let life = EngineIncarnation(binding, service: service, secrets: RunSecrets(["token": Secret(secret)]))
         let running = Task { try await life.run() }
         await life.witness.wait { if case .note(.inDoubt) = $0 { true } else { false } }
         let settlement = Settlement(target: nil, happened: true, by: "lin", because: "I looked")
@@ -174,9 +174,9 @@ import Testing
     // A server's response is masked like a command's output.
     @Test func `a secret in a probe response appears in no record`() async throws {
         let secret = "open-sesame-4711"
-        let look = "  - id: look\n    probe: { targets: nodes, tcp: { port: app } }\n"
-        let binding = try PlanFixture.binding(Self.withSecrets + look, secrets: ["token": .environment("TOKEN")])
-        let life = Life(binding, secrets: RunSecrets(["token": Secret(secret)]))
+        let inspect = "  - id: look\n    probe: { targets: nodes, tcp: { port: app } }\n"
+        let binding = try PlanFixture.binding(Self.withSecrets + inspect, secrets: ["token": .environment("TOKEN")])
+        let life = EngineIncarnation(binding, secrets: RunSecrets(["token": Secret(secret)]))
         life.hosts.complain("you sent \(secret)")
         #expect(try await life.run() == .succeeded)
         let records = life.journal.events.map { String(decoding: $0.record.body, as: UTF8.self) }
@@ -188,7 +188,7 @@ import Testing
     @Test func `an action whose secret is missing is not sent`() async throws {
         let binding = try PlanFixture.binding(Self.withSecrets, secrets: ["token": .environment("TOKEN")])
         let service = FakeService()
-        let life = Life(binding, service: service)
+        let life = EngineIncarnation(binding, service: service)
         #expect(try await life.run() == .failed)
         #expect(service.sendings.isEmpty)
         #expect(life.witness.notes.contains { "\($0)".contains("is not available to this engine") })

@@ -80,7 +80,7 @@ import Testing
 
     @Test func `a binding's digest changes with the parameters, the nodes and the requester`() throws {
         let plan = try plan(of: everything)
-        func digest(folder: String = "a", host: String = "h", by person: PersonName = "ada") -> String {
+        func digest(directory: String = "a", host: String = "h", by person: PersonName = "ada") -> String {
             let inventory = Inventory(
                 clusterName: "c",
                 clusterID: "",
@@ -90,12 +90,12 @@ import Testing
             return RunBinding(
                 run: "r1",
                 plan: plan,
-                parameters: ["folder": .string(folder)],
+                parameters: ["folder": .string(directory)],
                 inventory: inventory,
                 requestedBy: person
             ).digest
         }
         #expect(digest() == digest())
-        #expect(Set([digest(), digest(folder: "b"), digest(host: "i"), digest(by: "lin")]).count == 4)
+        #expect(Set([digest(), digest(directory: "b"), digest(host: "i"), digest(by: "lin")]).count == 4)
     }
 }

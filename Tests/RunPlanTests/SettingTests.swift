@@ -51,9 +51,9 @@ import Testing
 
     @Test func `a value of the wrong type is reported for each runbook, and changes nothing`() {
         var plan = Self.plan()
-        let misfits = plan.settle(["most": "many", "settle_time": "5m", "strange": "x"])
-        #expect(misfits.map(\.runbook) == ["mend", "other"])
-        #expect(misfits.allSatisfy { $0.setting.name == "most" && $0.text == "many" })
+        let mismatches = plan.settle(["most": "many", "settle_time": "5m", "strange": "x"])
+        #expect(mismatches.map(\.runbook) == ["mend", "other"])
+        #expect(mismatches.allSatisfy { $0.setting.name == "most" && $0.text == "many" })
         #expect(self.values(plan) == ["mend.settle_time=5m", "mend.most=3", "other.most=1"])
     }
 
@@ -81,8 +81,8 @@ import Testing
     @Test func `a synthetic inventory has the clusters that the plan names`() {
         var plan = Self.plan()
         let inventory = Inventory(clusterName: "test", clusterID: "", nodes: [], services: [])
-        #expect(inventory.pretendingClusters(of: plan).clusters == nil)
+        #expect(inventory.withPlaceholderClusters(of: plan).clusters == nil)
         plan.clusters = [PlanClusterName(name: "mirror", place: nil)]
-        #expect(inventory.pretendingClusters(of: plan).clusters?.map(\.id) == ["mirror-id"])
+        #expect(inventory.withPlaceholderClusters(of: plan).clusters?.map(\.id) == ["mirror-id"])
     }
 }

@@ -7,11 +7,11 @@ import RunVocabulary
 import Testing
 
 @Suite struct ShippedRunbookTests {
-    static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../runbooks")
+    static let directory = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../runbooks")
         .standardizedFileURL
 
     static let names: [String] = {
-        let all = (try? FileManager.default.contentsOfDirectory(atPath: folder.path())) ?? []
+        let all = (try? FileManager.default.contentsOfDirectory(atPath: directory.path())) ?? []
         return all.filter { $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml") }.sorted()
     }()
 
@@ -21,7 +21,7 @@ import Testing
 
     @Test(arguments: Self.names)
     func `a shipped runbook has no diagnostics, and its plan round-trips through JSON`(name: String) throws {
-        let text = try String(contentsOf: Self.folder.appending(path: name), encoding: .utf8)
+        let text = try String(contentsOf: Self.directory.appending(path: name), encoding: .utf8)
         let plan = try plan(of: text, path: name)
         #expect(plan.runbook == name.dropLast(".yaml".count))
         let read = try JSONDecoding.decode(Plan.self, from: try JSONEncoding.encode(plan))

@@ -11,51 +11,55 @@ import Testing
 /// Tests replays of recorded runs against changed runbooks.
 @Suite struct ChangedReplayTests {
     private func replay(
-        _ text: String = Recorded.everything,
+        _ text: String = RecordedRuns.everything,
         hosts: FakeHosts = FakeHosts(),
         exchanging old: String,
         for new: String
     ) async throws -> ChangedReplay {
-        let recording = try await Recorded.run(text, hosts: hosts)
-        let plan = try Recorded.plan(Recorded.changed(text, old, new))
+        let recording = try await RecordedRuns.run(text, hosts: hosts)
+        let plan = try RecordedRuns.plan(RecordedRuns.changed(text, old, new))
         return try ChangedReplay(recording, with: plan, parameters: [:])
     }
 
     @Test func `an unchanged runbook never diverges, even after a crash at any record`() async throws {
-        let plan = try Recorded.plan(Recorded.everything)
-        let count = try await Recorded.run(Recorded.everything).events.count
+        let plan = try RecordedRuns.plan(RecordedRuns.everything)
+        let count = try await RecordedRuns.run(RecordedRuns.everything).events.count
         for record in 0...count {
-            let recording = try await Recorded.run(Recorded.everything, crashAfter: record == 0 ? nil : record)
+            let recording = try await RecordedRuns.run(RecordedRuns.everything, crashAfter: record == 0 ? nil : record)
             let replay = try ChangedReplay(recording, with: plan, parameters: [:])
-            #expect(replay.parting == nil, "crash after \(record): \(replay.text())")
+            #expect(replay.divergence == nil, "crash after \(record): \(replay.text())")
             #expect(replay.outcome == .succeeded)
             #expect(replay.text().contains("new.yaml makes the same decisions in all"))
         }
     }
 
     @Test func `another title, comment or time limit that is not reached makes no difference`() async throws {
-        let changed = try Recorded.changed(Recorded.everything, "title: A little of everything", "title: Another")
-        let longer = try Recorded.changed(changed, "timeout: 1m", "timeout: 2m")
-        let recording = try await Recorded.run(Recorded.everything)
-        let replay = try ChangedReplay(recording, with: Recorded.plan(longer), parameters: [:])
-        #expect(replay.parting == nil, "\(replay.text())")
+        let changed = try RecordedRuns.changed(
+            RecordedRuns.everything,
+            "title: A little of everything",
+            "title: Another"
+        )
+        let longer = try RecordedRuns.changed(changed, "timeout: 1m", "timeout: 2m")
+        let recording = try await RecordedRuns.run(RecordedRuns.everything)
+        let replay = try ChangedReplay(recording, with: RecordedRuns.plan(longer), parameters: [:])
+        #expect(replay.divergence == nil, "\(replay.text())")
     }
 
     // The divergence is reported with both decisions, and the replay continues with the recorded responses.
     @Test func `a removed pause diverges there, and the rest is answered from the journal`() async throws {
         let replay = try await self.replay(exchanging: "pause: 5s", for: "pause: 1s")
-        let parting = try #require(replay.parting)
-        #expect(parting.recorded.isEmpty)
-        #expect(parting.changed.contains { $0.text.hasPrefix("rest succeeded") }, "\(replay.text())")
+        let divergence = try #require(replay.divergence)
+        #expect(divergence.recorded.isEmpty)
+        #expect(divergence.changed.contains { $0.text.hasPrefix("rest succeeded") }, "\(replay.text())")
         #expect(replay.gaps.isEmpty, "\(replay.text())")
         #expect(replay.outcome == .succeeded, "\(replay.text())")
     }
 
     @Test func `a reworded notice diverges at its step, whose lines are named`() async throws {
         let replay = try await self.replay(exchanging: "message: done", for: "message: all is done")
-        let parting = try #require(replay.parting)
-        #expect(parting.recorded.first?.text == "notifies oncall: done")
-        #expect(parting.changed.first?.text == "notifies oncall: all is done")
+        let divergence = try #require(replay.divergence)
+        #expect(divergence.recorded.first?.text == "notifies oncall: done")
+        #expect(divergence.changed.first?.text == "notifies oncall: all is done")
         let text = replay.text()
         #expect(text.contains("(new.yaml:19)"), "\(text)")
         #expect(replay.outcome == .succeeded, "\(text)")
@@ -94,12 +98,12 @@ import Testing
     }
 
     @Test func `reordered steps diverge at the first of them`() async throws {
-        let text = try Recorded.changed(Recorded.everything, "- id: rest", "- id: breath")
-        let recording = try await Recorded.run(Recorded.everything)
-        let replay = try ChangedReplay(recording, with: Recorded.plan(text), parameters: [:])
-        let parting = try #require(replay.parting)
-        #expect(parting.recorded.first?.text == "enters rest (pause)")
-        #expect(parting.changed.first?.text == "enters breath (pause)")
+        let text = try RecordedRuns.changed(RecordedRuns.everything, "- id: rest", "- id: breath")
+        let recording = try await RecordedRuns.run(RecordedRuns.everything)
+        let replay = try ChangedReplay(recording, with: RecordedRuns.plan(text), parameters: [:])
+        let divergence = try #require(replay.divergence)
+        #expect(divergence.recorded.first?.text == "enters rest (pause)")
+        #expect(divergence.changed.first?.text == "enters breath (pause)")
         #expect(replay.outcome == .succeeded, "\(replay.text())")
     }
 
@@ -113,8 +117,8 @@ import Testing
             exchanging: steps,
             for: "run: { local: true, command: [local, act], effect: changes }\n    timeout: 5m"
         )
-        let parting = try #require(replay.parting, "\(replay.text())")
-        #expect(parting.reason?.contains("the timeout is now 5m") == true, "\(replay.text())")
+        let divergence = try #require(replay.divergence, "\(replay.text())")
+        #expect(divergence.reason?.contains("the timeout is now 5m") == true, "\(replay.text())")
         #expect(replay.gaps.first?.step == "here", "\(replay.text())")
     }
 

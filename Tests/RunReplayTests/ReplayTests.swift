@@ -14,7 +14,7 @@ import Testing
     // Replay reaches the same decisions as the live run. The test uses the executor's journals of complete runs, runs
     // resumed after a crash at every record, and cancelled runs.
     @Test func `a replay makes the same decisions at every record`() async throws {
-        let recording = try await Recorded.run(Recorded.everything)
+        let recording = try await RecordedRuns.run(RecordedRuns.everything)
         let replay = Replay(recording)
         #expect(replay.isSame, "\(replay.verdict)")
         #expect(replay.steps.map(\.record) == Array(1...recording.events.count))
@@ -26,16 +26,16 @@ import Testing
     }
 
     @Test func `a run resumed after a crash at any record replays identically`() async throws {
-        let count = try await Recorded.run(Recorded.everything).events.count
+        let count = try await RecordedRuns.run(RecordedRuns.everything).events.count
         for record in 1...count {
-            let recording = try await Recorded.run(Recorded.everything, crashAfter: record)
+            let recording = try await RecordedRuns.run(RecordedRuns.everything, crashAfter: record)
             let replay = Replay(recording)
             #expect(replay.isSame, "crash after \(record): \(replay.verdict)")
         }
     }
 
     @Test func `an unfinished run is reported as such, and matches so far`() async throws {
-        var recording = try await Recorded.run(Recorded.everything)
+        var recording = try await RecordedRuns.run(RecordedRuns.everything)
         recording.events = Array(recording.events.prefix(5))
         recording.outcome = nil
         let replay = Replay(recording)
@@ -47,7 +47,7 @@ import Testing
     // A record that does not follow from the decisions is reported. The test removes or replaces each record that
     // answers a request.
     @Test func `a missing record is detected at the next one`() async throws {
-        let whole = try await Recorded.run(Recorded.everything)
+        let whole = try await RecordedRuns.run(RecordedRuns.everything)
         for index in whole.events.indices.dropLast() {
             var recording = whole
             recording.events.remove(at: index)
@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test func `a changed response leads to different decisions, and the record is named`() async throws {
-        var recording = try await Recorded.run(Recorded.everything)
+        var recording = try await RecordedRuns.run(RecordedRuns.everything)
         let index = try #require(recording.events.firstIndex { if case .ended = $0 { true } else { false } })
         guard case .ended(let effect, _, let at) = recording.events[index] else {
             return
@@ -70,13 +70,13 @@ import Testing
     }
 
     @Test func `a stored outcome that differs from the replay's is a difference`() async throws {
-        var recording = try await Recorded.run(Recorded.everything)
+        var recording = try await RecordedRuns.run(RecordedRuns.everything)
         recording.outcome = "failed"
         #expect(Replay(recording).verdict.contains("the recorded outcome is failed, but the replay's is succeeded"))
     }
 
     @Test func `the JSON output has every record with its body and its decisions`() async throws {
-        let recording = try await Recorded.run(Recorded.everything)
+        let recording = try await RecordedRuns.run(RecordedRuns.everything)
         let json = Replay(recording).json
         let steps = try #require(json["steps"]?.arrayValue)
         #expect(steps.count == recording.events.count)

@@ -14,7 +14,7 @@ import Testing
         head: String = "",
         _ scenario: String
     ) throws -> SimulationResult {
-        let plan = try Rehearsing.plan(
+        let plan = try SimulationFixture.plan(
             text: """
                 runbook: act
                 targets:
@@ -30,8 +30,8 @@ import Testing
                 """
         )
         let start = head.contains("triggers") ? "" : "start: { at: 1m }\n"
-        let world = try Rehearsing.scenario(text: "scenario: guarded\n\(start)\(scenario)")
-        return try #require(Simulation.run(plan, in: world, seed: 1).result)
+        let clusterState = try SimulationFixture.scenario(text: "scenario: guarded\n\(start)\(scenario)")
+        return try #require(Simulation.run(plan, in: clusterState, seed: 1).result)
     }
 
     @Test func `the second of three ZooKeepers is not stopped`() throws {

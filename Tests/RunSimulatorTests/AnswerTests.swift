@@ -10,29 +10,29 @@ import Testing
 
 /// Tests scripted probe answers and their interaction with the simulated cluster.
 @Suite struct AnswerTests {
-    private static func world(_ answers: String) throws -> SimulatedCluster {
+    private static func clusterState(_ answers: String) throws -> SimulatedCluster {
         let text = """
             scenario: answering
             cluster: { brokers: 3, nodes: { host1: { roles: [witness] }, host2: { roles: [witness] } } }
             answers:
             \(answers)
             """
-        return SimulatedCluster(try Rehearsing.scenario(text: text), seed: 1)
+        return SimulatedCluster(try SimulationFixture.scenario(text: text), seed: 1)
     }
 
     @Test func `the latest answer whose time has come applies`() throws {
-        var world = try Self.world(
+        var clusterState = try Self.clusterState(
             """
               - { ssh: look, exit_status: 3, from: 2m }
               - { ssh: look, exit_status: 2, from: 1m }
               - { ssh: look, exit_status: 1 }
             """
         )
-        func status() -> Fact? { world.facts(of: "host1", asking: .ssh(["look"]))["exit_status"] }
+        func status() -> Fact? { clusterState.facts(of: "host1", asking: .ssh(["look"]))["exit_status"] }
         #expect(status() == .int(1))
-        world.advance(to: Instant(milliseconds: 60_000))
+        clusterState.advance(to: Instant(milliseconds: 60_000))
         #expect(status() == .int(2))
-        world.advance(to: Instant(milliseconds: 121_000))
+        clusterState.advance(to: Instant(milliseconds: 121_000))
         #expect(status() == .int(3))
     }
 
@@ -45,49 +45,49 @@ import Testing
         command: [String],
         isKnown: Bool
     ) throws {
-        let world = try Self.world("  - { ssh: [lock, held], stdout: mine }")
-        let facts = world.facts(of: "host1", asking: .ssh(command))
+        let clusterState = try Self.clusterState("  - { ssh: [lock, held], stdout: mine }")
+        let facts = clusterState.facts(of: "host1", asking: .ssh(command))
         #expect(facts["stdout"] == (isKnown ? .string("mine") : nil))
         #expect(facts["answered"] == (isKnown ? .bool(true) : nil))
     }
 
     @Test func `an answer applies only to its node, and not across a network cut`() throws {
-        var world = try Self.world("  - { ssh: look, on: host1 }")
-        #expect(world.facts(of: "host1", asking: .ssh(["look"]))["exit_status"] == .int(0))
-        #expect(world.facts(of: "host2", asking: .ssh(["look"]))["exit_status"] == nil)
-        world.strike(.cut, ["host1"])
-        #expect(world.isSilent("host1", to: .ssh(["look"])))
-        #expect(world.facts(of: "host1", asking: .ssh(["look"])) == ["problem": .string("timed out")])
+        var clusterState = try Self.clusterState("  - { ssh: look, on: host1 }")
+        #expect(clusterState.facts(of: "host1", asking: .ssh(["look"]))["exit_status"] == .int(0))
+        #expect(clusterState.facts(of: "host2", asking: .ssh(["look"]))["exit_status"] == nil)
+        clusterState.inject(.cut, ["host1"])
+        #expect(clusterState.isSilent("host1", to: .ssh(["look"])))
+        #expect(clusterState.facts(of: "host1", asking: .ssh(["look"])) == ["problem": .string("timed out")])
     }
 
     @Test func `an unresponsive program makes the probe time out`() throws {
-        let world = try Self.world("  - { ssh: look, silent: true }")
-        #expect(world.isSilent("host1", to: .ssh(["look"])))
-        #expect(!world.isSilent("host1", to: .ssh(["other"])))
+        let clusterState = try Self.clusterState("  - { ssh: look, silent: true }")
+        #expect(clusterState.isSilent("host1", to: .ssh(["look"])))
+        #expect(!clusterState.isSilent("host1", to: .ssh(["other"])))
     }
 
     @Test func `an HTTP answer matches by path or full URL, also for the engine's own probe`() throws {
-        let world = try Self.world(
+        let clusterState = try Self.clusterState(
             """
               - { http: /health, status: 503, body: busy }
               - { http: "https://status.example.com/", status: 204 }
             """
         )
-        let health = world.facts(of: "host1", asking: .http(url: nil, port: "main", path: "/health"))
+        let health = clusterState.facts(of: "host1", asking: .http(url: nil, port: "main", path: "/health"))
         #expect(health["status"] == .int(503) && health["body"] == .string("busy"))
         let page = ProbeRequest.Question.http(url: "https://status.example.com/", port: nil, path: "/")
-        #expect(world.scriptedFacts(of: nil, asking: page)["status"] == .int(204))
+        #expect(clusterState.scriptedFacts(of: nil, asking: page)["status"] == .int(204))
         // The path of a full URL, as in a request, also matches.
         let service = ProbeRequest.Question.http(url: "http://connect:8083/health", port: nil, path: "")
-        #expect(world.scriptedFacts(of: nil, asking: service)["status"] == .int(503))
+        #expect(clusterState.scriptedFacts(of: nil, asking: service)["status"] == .int(503))
         let other = ProbeRequest.Question.http(url: "http://connect:8083/v2/health", port: nil, path: "")
-        #expect(world.scriptedFacts(of: nil, asking: other)["status"] == nil)
-        let unscripted = world.facts(of: "host1", asking: .http(url: nil, port: "main", path: "/"))
+        #expect(clusterState.scriptedFacts(of: nil, asking: other)["status"] == nil)
+        let unscripted = clusterState.facts(of: "host1", asking: .http(url: nil, port: "main", path: "/"))
         #expect(unscripted["answered"] == .bool(true) && unscripted["status"] == nil)
     }
 
     @Test func `TLS, Prometheus, DNS and JMX results come from the scenario`() throws {
-        let world = try Self.world(
+        let clusterState = try Self.clusterState(
             """
               - { tls: 9093, days_left: 3, names: [a.example] }
               - { tls: "b.example:443", trusted: false }
@@ -102,18 +102,18 @@ import Testing
               - { kubernetes: "kafka app=kafka", pods: 3, ready_pods: 2, not_ready: kafka-1, reason: CrashLoopBackOff }
             """
         )
-        func told(_ question: ProbeRequest.Question) -> [String: Fact] {
-            world.scriptedFacts(of: nil, asking: question)
+        func notified(_ question: ProbeRequest.Question) -> [String: Fact] {
+            clusterState.scriptedFacts(of: nil, asking: question)
         }
-        let port = world.facts(of: "host1", asking: .generic(ProbeCall(.tls, ["port": "9093"])))
+        let port = clusterState.facts(of: "host1", asking: .generic(ProbeCall(.tls, ["port": "9093"])))
         #expect(port["trusted"] == .bool(true) && port["days_left"] == .int(3))
         #expect(port["not_after"] == .moment(Instant(milliseconds: 3 * 86_400_000)))
         #expect(port["names"] == .strings(["a.example"]))
-        let other = told(.generic(ProbeCall(.tls, ["address": "b.example:443"])))
+        let other = notified(.generic(ProbeCall(.tls, ["address": "b.example:443"])))
         #expect(other["trusted"] == .bool(false) && other["days_left"] == .int(90))
 
         func query(_ text: String) -> [String: Fact] {
-            told(.generic(ProbeCall(.prometheus, ["url": "http://p", "query": text])))
+            notified(.generic(ProbeCall(.prometheus, ["url": "http://p", "query": text])))
         }
         #expect(query("up == 0")["values"] == .samples([]) && query("up == 0")["value"] == nil)
         #expect(query("load")["value"] == .double(1.5))
@@ -124,15 +124,17 @@ import Testing
         #expect(samples.map(\.labels) == [["group": "a"], [:]] && samples[0].value == 7 && samples[1].value.isNaN)
         #expect(query("lag")["value"] == nil && query("other")["answered"] == nil)
 
-        let pod = told(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])))
+        let pod = notified(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])))
         #expect(pod["ready"] == .bool(true) && pod["restarts"] == .int(4) && pod["phase"] == .string("Running"))
-        let pods = told(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "selector": "app=kafka"])))
+        let pods = notified(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "selector": "app=kafka"])))
         #expect(pods["ready"] == .bool(false) && pods["ready_pods"] == .int(2), "\(pods)")
         #expect(pods["not_ready"] == .strings(["kafka-1"]) && pods["reason"] == .string("CrashLoopBackOff"))
-        #expect(told(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-1"])))["answered"] == nil)
+        #expect(
+            notified(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-1"])))["answered"] == nil
+        )
 
         func addresses(_ name: String) -> Fact? {
-            told(.generic(ProbeCall(.dns, ["name": name])))["addresses"]
+            notified(.generic(ProbeCall(.dns, ["name": name])))["addresses"]
         }
         #expect(addresses("a.example") == .strings(["192.0.2.1", "192.0.2.2"]))
         #expect(addresses("gone.example") == .strings([]) && addresses("b.example") == nil)
@@ -140,15 +142,15 @@ import Testing
         func attribute(_ mbean: String, _ attribute: String, _ path: String?) -> ProbeRequest.Question {
             .generic(ProbeCall(.jmx, ["port": "1", "mbean": mbean, "attribute": attribute, "path": path]))
         }
-        let heap = told(attribute("java.lang:type=Memory", "HeapMemoryUsage", "used"))
+        let heap = notified(attribute("java.lang:type=Memory", "HeapMemoryUsage", "used"))
         #expect(heap["value"] == .double(5) && heap["text"] == .string("5.0"))
-        #expect(told(attribute("java.lang:type=Memory", "HeapMemoryUsage", nil))["answered"] == nil)
-        #expect(world.facts(of: "host1", asking: attribute("a:b=c", "State", nil))["text"] == .string("RUNNING"))
-        #expect(world.facts(of: "host2", asking: attribute("a:b=c", "State", nil))["text"] == nil)
+        #expect(notified(attribute("java.lang:type=Memory", "HeapMemoryUsage", nil))["answered"] == nil)
+        #expect(clusterState.facts(of: "host1", asking: attribute("a:b=c", "State", nil))["text"] == .string("RUNNING"))
+        #expect(clusterState.facts(of: "host2", asking: attribute("a:b=c", "State", nil))["text"] == nil)
     }
 
     @Test func `a simulation uses the scripted metric values`() throws {
-        let plan = try Rehearsing.plan(
+        let plan = try SimulationFixture.plan(
             text: """
                 runbook: measuring
                 title: Measures
@@ -178,7 +180,7 @@ import Testing
                 start: { at: 0s }
                 answers: [{ prometheus: lag, \(answer) }]
                 """
-            return Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1).0?.outcome
+            return Simulation.run(plan, in: try SimulationFixture.scenario(text: text), seed: 1).0?.outcome
         }
         #expect(try outcome("value: 9.5") == .succeeded)
         #expect(try outcome("value: 10") == .failed)
@@ -188,18 +190,18 @@ import Testing
     }
 
     @Test func `a running broker returns its scripted facts when they are requested`() throws {
-        var world = try Self.world("  - { kafka: { lag_seconds: 90, offline: 7 }, on: kafka1 }")
-        let asked = world.facts(of: "kafka1", asking: .kafka([.metadata, .replication, .lag]))
+        var clusterState = try Self.clusterState("  - { kafka: { lag_seconds: 90, offline: 7 }, on: kafka1 }")
+        let asked = clusterState.facts(of: "kafka1", asking: .kafka([.metadata, .replication, .lag]))
         #expect(asked["lag_seconds"] == .int(90) && asked["offline"] == .int(7))
         #expect(asked["under_replicated"] == .int(0))
-        #expect(world.facts(of: "kafka1", asking: .kafka([.metadata]))["offline"] == nil)
-        #expect(world.facts(of: "kafka2", asking: .kafka([.lag]))["lag_seconds"] == nil)
-        world.strike(.kill, ["kafka1"])
-        #expect(world.facts(of: "kafka1", asking: .kafka([.lag]))["lag_seconds"] == nil)
+        #expect(clusterState.facts(of: "kafka1", asking: .kafka([.metadata]))["offline"] == nil)
+        #expect(clusterState.facts(of: "kafka2", asking: .kafka([.lag]))["lag_seconds"] == nil)
+        clusterState.inject(.kill, ["kafka1"])
+        #expect(clusterState.facts(of: "kafka1", asking: .kafka([.lag]))["lag_seconds"] == nil)
     }
 
     @Test func `an answer that no step requests is reported as a likely typo`() throws {
-        let plan = try Rehearsing.plan(
+        let plan = try SimulationFixture.plan(
             text: """
                 runbook: asking
                 title: Asks a program
@@ -221,7 +223,7 @@ import Testing
                 start: { at: 0s }
                 answers: [\(answer)]
                 """
-            let (_, diagnostics) = Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
+            let (_, diagnostics) = Simulation.run(plan, in: try SimulationFixture.scenario(text: text), seed: 1)
             return (diagnostics.map(\.code), diagnostics.map(\.help))
         }
         #expect(try codes("{ ssh: can-reach }").codes == [])
@@ -232,7 +234,7 @@ import Testing
     }
 
     @Test func `an answer's path matches a request's full URL, and another path does not`() throws {
-        let plan = try Rehearsing.plan(
+        let plan = try SimulationFixture.plan(
             text: """
                 runbook: asking
                 title: Asks a service
@@ -251,7 +253,7 @@ import Testing
                 start: { at: 0s }
                 answers: [{ http: "\(place)" }]
                 """
-            return Simulation.misfits(of: try Rehearsing.scenario(text: text), with: plan).map(\.code.number)
+            return Simulation.mismatches(of: try SimulationFixture.scenario(text: text), with: plan).map(\.code.number)
         }
         #expect(try codes("/tasks/0/status") == [])
         #expect(try codes("http://connect:8083/tasks/0/status") == [])

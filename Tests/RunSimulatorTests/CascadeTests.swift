@@ -8,18 +8,22 @@ import Testing
 
 /// Tests what the cascade runbook refuses, and where it stops.
 @Suite struct CascadeTests {
-    static func rehearse(_ rest: String, cluster: String = "{ zookeeper: 3, brokers: 5 }") throws -> SimulationResult {
+    static func simulateRun(_ rest: String, cluster: String = "{ zookeeper: 3, brokers: 5 }") throws -> SimulationResult
+    {
         let text = """
             scenario: cascade
             cluster: \(cluster)
             start: { at: 2m }
             \(rest)
             """
-        return try Rehearsing.run(Rehearsing.plan("cascade_failure"), in: Rehearsing.scenario(text: text))
+        return try SimulationFixture.run(
+            SimulationFixture.plan("cascade_failure"),
+            in: SimulationFixture.scenario(text: text)
+        )
     }
 
     @Test func `no broker is started while ZooKeeper has no quorum`() throws {
-        let result = try Self.rehearse(
+        let result = try Self.simulateRun(
             "timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 1m, kill: [zk1, zk2] }]"
         )
         #expect(result.outcome == .escalated)
@@ -28,7 +32,7 @@ import Testing
     }
 
     @Test func `a quorum that is lost between two brokers stops the recovery`() throws {
-        let result = try Self.rehearse(
+        let result = try Self.simulateRun(
             "timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 5m, kill: [zk1, zk2] }]"
         )
         #expect(result.outcome == .escalated)
@@ -37,19 +41,19 @@ import Testing
     }
 
     @Test func `two of five brokers are enough`() throws {
-        let result = try Self.rehearse("timeline: [{ at: 1m, kill: [kafka1, kafka2] }]")
+        let result = try Self.simulateRun("timeline: [{ at: 1m, kill: [kafka1, kafka2] }]")
         #expect(result.outcome == .succeeded)
         #expect(result.commands == ["kafka1: start kafka", "kafka2: start kafka"])
     }
 
     @Test func `unreachable brokers are left alone`() throws {
-        let result = try Self.rehearse("timeline: [{ at: 1m, cut: [kafka1, kafka2, kafka3] }]")
+        let result = try Self.simulateRun("timeline: [{ at: 1m, cut: [kafka1, kafka2, kafka3] }]")
         #expect(result.outcome == .escalated)
         #expect(result.path == ["look", "who_is_down", "cannot_tell", "stop_unseen"])
     }
 
     @Test func `another broker failure during the wait escalates`() throws {
-        let result = try Self.rehearse(
+        let result = try Self.simulateRun(
             "timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 130s, kill: kafka4 }]"
         )
         #expect(result.outcome == .escalated)
@@ -58,7 +62,7 @@ import Testing
     }
 
     @Test func `brokers that recover on their own are left alone`() throws {
-        let result = try Self.rehearse(
+        let result = try Self.simulateRun(
             """
             timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 122s, start: [kafka1, kafka2, kafka3] }]
             durations: { start_broker: 10s }
@@ -69,7 +73,7 @@ import Testing
     }
 
     @Test func `the first broker that does not come back ends the recovery`() throws {
-        let result = try Self.rehearse(
+        let result = try Self.simulateRun(
             """
             timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }]
             commands: [{ do: start, on: kafka2, fails: always, says: No space left on device }]
@@ -85,7 +89,7 @@ import Testing
     }
 
     @Test func `a cluster in which every broker failed is recovered too`() throws {
-        let result = try Self.rehearse("timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3, kafka4, kafka5] }]")
+        let result = try Self.simulateRun("timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3, kafka4, kafka5] }]")
         #expect(result.outcome == .succeeded)
         #expect(result.commands.count == 5)
     }

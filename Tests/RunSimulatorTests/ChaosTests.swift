@@ -15,7 +15,7 @@ import Testing
     // No fault at any time makes the runbook turn a loss of quorum into a loss of data. The test injects three to six
     // random faults before and during the run, which one copy of the data always survives.
     @Test func `no order of faults makes the shipped runbook harm data`() throws {
-        let plan = try Rehearsing.plan("zookeeper_quorum_loss")
+        let plan = try SimulationFixture.plan("zookeeper_quorum_loss")
         var outcomes: Set<RunOutcome> = []
         for seed in Self.seeds {
             let result = try #require(Simulation.run(plan, in: Self.scenario(seed), seed: seed).result)
@@ -27,7 +27,7 @@ import Testing
     }
 
     @Test func `the same faults catch a runbook that starts empty members first`() throws {
-        let plan = try Rehearsing.plan(text: DataLossTests.naive)
+        let plan = try SimulationFixture.plan(text: DataLossTests.naive)
         let harmed = Self.seeds.filter { seed in
             Simulation.run(plan, in: Self.scenario(seed), seed: seed).result?.harms.isEmpty == false
         }

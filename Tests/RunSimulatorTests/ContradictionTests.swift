@@ -8,7 +8,7 @@ import Testing
 /// Tests scenarios that describe an impossible cluster.
 @Suite struct ContradictionTests {
     private func messages(_ text: String) -> [String] {
-        Rehearsing.read(SourceFile(path: "scenario.yaml", text: text)).diagnostics.map {
+        SimulationFixture.read(SourceFile(path: "scenario.yaml", text: text)).diagnostics.map {
             "\($0.code) \($0.span.start.line): \($0.message)"
         }
     }

@@ -45,8 +45,8 @@ import Testing
     }
 
     @Test func `empty members that start first truncate the survivor, and the run still succeeds`() throws {
-        let scenario = try Rehearsing.scenario(text: Self.survivor(epoch: 1))
-        let result = try Rehearsing.run(Rehearsing.plan(text: Self.naive), in: scenario)
+        let scenario = try SimulationFixture.scenario(text: Self.survivor(epoch: 1))
+        let result = try SimulationFixture.run(SimulationFixture.plan(text: Self.naive), in: scenario)
         #expect(result.outcome == .succeeded)
         #expect(
             result.harms.map(\.text) == [
@@ -55,15 +55,15 @@ import Testing
                 "the ensemble's znodes are lost: no member has them any more",
             ]
         )
-        #expect(!result.isWell)
+        #expect(!result.isSuccessful)
         #expect(result.verdict.contains("caused harm 3 times"))
     }
 
     @Test func `a survivor of a higher epoch is locked out of the empty history, and keeps its data`() throws {
-        let scenario = try Rehearsing.scenario(text: Self.survivor(epoch: 2))
-        let result = try Rehearsing.run(Rehearsing.plan(text: Self.naive), in: scenario)
+        let scenario = try SimulationFixture.scenario(text: Self.survivor(epoch: 2))
+        let result = try SimulationFixture.run(SimulationFixture.plan(text: Self.naive), in: scenario)
         #expect(result.harms.count == 1)
-        _ = try result.entry(.world, "zk1 cannot follow zk3: its epoch 2 is above 1")
+        _ = try result.entry(.clusterState, "zk1 cannot follow zk3: its epoch 2 is above 1")
     }
 
     /// Every order of the three members.
@@ -83,10 +83,17 @@ import Testing
     // members in every order, in 200 simulations. The survivor keeps running, is killed too, or fails its first start.
     @Test(arguments: 0..<6)
     func `the shipped runbook never harms data`(index: Int) throws {
-        let plan = try Rehearsing.plan("zookeeper_quorum_loss")
+        let plan = try SimulationFixture.plan("zookeeper_quorum_loss")
         for seed in UInt64(1)...200 where Self.isLong || seed % 6 == UInt64(index) {
-            let result = try Rehearsing.run(plan, in: Self.loss(Self.orders[index], variant: seed / 6 % 3), seed: seed)
-            try #require(result.isWell, "seed \(seed) of \(Self.orders[index]) came out otherwise:\n\(result.text)")
+            let result = try SimulationFixture.run(
+                plan,
+                in: Self.loss(Self.orders[index], variant: seed / 6 % 3),
+                seed: seed
+            )
+            try #require(
+                result.isSuccessful,
+                "seed \(seed) of \(Self.orders[index]) came out otherwise:\n\(result.text)"
+            )
         }
     }
 
@@ -98,7 +105,7 @@ import Testing
             case 1: "  - { at: 25s, kill: \(survivor) }"
             default: "  - { at: 25s, kill: \(survivor) }\ncommands: [{ do: start, on: \(survivor), fails: 1 }]"
             }
-        return try Rehearsing.scenario(
+        return try SimulationFixture.scenario(
             text: """
                 scenario: data_loss
                 cluster: { zookeeper: 3, brokers: 1 }

@@ -30,26 +30,26 @@ import Testing
         "mirror2: start mirror_back",
     ]
 
-    private static func rehearse(
+    private static func simulateRun(
         _ scenario: String = "failback",
         adding answer: String? = nil,
         seed: UInt64 = 1
     ) throws -> SimulationResult {
-        var text = try Rehearsing.text("examples/scenarios/\(scenario).yaml")
+        var text = try SimulationFixture.text("examples/scenarios/\(scenario).yaml")
         if let answer {
             text = text.replacing("\n\npeople:", with: "\n  - \(answer)\n\npeople:")
         }
-        return try Rehearsing.run(
-            Rehearsing.plan("multi_dc_failback"),
-            in: Rehearsing.scenario(text: text),
+        return try SimulationFixture.run(
+            SimulationFixture.plan("multi_dc_failback"),
+            in: SimulationFixture.scenario(text: text),
             seed: seed
         )
     }
 
     @Test(arguments: 1...10)
     func `a failback copies everything, moves the clients, and mirrors forward again`(seed: UInt64) throws {
-        let result = try Self.rehearse(seed: seed)
-        #expect(result.isWell && result.outcome == .succeeded, "\(result.text)")
+        let result = try Self.simulateRun(seed: seed)
+        #expect(result.isSuccessful && result.outcome == .succeeded, "\(result.text)")
         #expect(result.commands == Self.preparing + Self.moving)
         // Each gate was granted before the actions that it guards.
         let gates = result.timeline.filter { $0.kind == .gate && $0.text.hasPrefix("granted") }.map(\.step)
@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test func `producers stay where they were if the last records do not arrive`() throws {
-        let result = try Self.rehearse("failback_does_not_drain")
+        let result = try Self.simulateRun("failback_does_not_drain")
         #expect(result.outcome == .escalated)
         #expect(result.commands.last == "control1: /opt/failover/unfence us-west-2")
         #expect(!result.commands.contains { $0.contains("/promote ") || $0.contains("unfence us-east-1") })
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test func `a primary that takes writes is not copied over`() throws {
-        let result = try Self.rehearse("failback_unfenced")
+        let result = try Self.simulateRun("failback_unfenced")
         #expect(result.outcome == .escalated && result.commands == [])
         #expect(result.path.suffix(2) == ["both_may_write", "stop_unfenced"])
     }
@@ -90,19 +90,19 @@ import Testing
         ("{ ssh: mirroring-stopped, exit_status: 1 }", "go_back"),
     ])
     func `any uncertainty keeps the primary from taking writes`(answer: String, step: String) throws {
-        let result = try Self.rehearse(adding: answer)
+        let result = try Self.simulateRun(adding: answer)
         #expect(result.path.contains(StepKey(step)), "\(result.text)")
         #expect(!result.commands.contains { $0.contains("/promote ") || $0.contains("unfence us-east-1") })
     }
 
     @Test func `nothing starts without the required approvals`() throws {
-        let text = try Rehearsing.text("examples/scenarios/failback.yaml")
+        let text = try SimulationFixture.text("examples/scenarios/failback.yaml")
         for person in ["ada: { roles: [sre, on_call]", "edsger: { roles: [eng_vp]", "grace: { roles: [cto]"] {
             let silent = text.replacing("\(person), answer: grant", with: "\(person), answer: never")
             #expect(silent != text)
-            let result = try Rehearsing.run(
-                Rehearsing.plan("multi_dc_failback"),
-                in: Rehearsing.scenario(text: silent)
+            let result = try SimulationFixture.run(
+                SimulationFixture.plan("multi_dc_failback"),
+                in: SimulationFixture.scenario(text: silent)
             )
             #expect(result.outcome == .escalated && result.commands == [])
         }

@@ -27,12 +27,12 @@ import Testing
         shares.map { "control1: /opt/failover/switch consumers us-west-2 \($0)" }
     }
 
-    private static func rehearse(_ scenario: String) throws -> SimulationResult {
-        try Rehearsing.run(Rehearsing.plan("multi_dc_failover"), in: Rehearsing.scenario(scenario))
+    private static func simulateRun(_ scenario: String) throws -> SimulationResult {
+        try SimulationFixture.run(SimulationFixture.plan("multi_dc_failover"), in: SimulationFixture.scenario(scenario))
     }
 
     @Test func `an outage of under five minutes is only watched`() throws {
-        let result = try Self.rehearse("failover_short_partition")
+        let result = try Self.simulateRun("failover_short_partition")
         #expect(result.outcome == .notNeeded)
         #expect(result.path.dropLast(2).suffix(3) == ["watch", "tell_return", "it_came_back"])
         #expect(!result.timeline.contains { $0.kind == .act || $0.kind == .gate })
@@ -40,29 +40,29 @@ import Testing
     }
 
     @Test func `after five minutes the on-call engineer approves, and the secondary takes over`() throws {
-        let result = try Self.rehearse("failover_isolated")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("failover_isolated")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == Self.takeover + Self.switching([100]) + Self.conclusion)
         try Self.expectNothingBeforeApproval(in: result, at: "ask_on_call", by: "ada")
     }
 
     @Test func `only the CTO is asked if records would be lost`() throws {
-        let result = try Self.rehearse("failover_data_loss")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("failover_data_loss")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == Self.takeover + Self.switching([100]) + Self.conclusion)
         #expect(try result.entry(.gate, "waiting for").text.contains("about 18000 records of 3 topics"))
         try Self.expectNothingBeforeApproval(in: result, at: "ask_cto", by: "grace")
     }
 
     @Test func `the VP is asked if consumers lag far behind, and they are moved in stages`() throws {
-        let result = try Self.rehearse("failover_consumer_lag")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("failover_consumer_lag")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == Self.takeover + Self.switching([10, 50, 100]) + Self.conclusion)
         try Self.expectNothingBeforeApproval(in: result, at: "ask_eng_vp", by: "edsger")
     }
 
     @Test func `without an approval other automation is paused and resumed, and nothing else runs`() throws {
-        let result = try Self.rehearse("failover_refused")
+        let result = try Self.simulateRun("failover_refused")
         #expect(result.outcome == .escalated)
         #expect(
             result.commands == [
@@ -87,11 +87,11 @@ import Testing
         ("{ ssh: mirroring-stopped, exit_status: 1 }", "hand_over"),
     ])
     func `any uncertainty keeps the secondary from being promoted`(answer: String, step: String) throws {
-        let text = try Rehearsing.text("examples/scenarios/failover_isolated.yaml")
+        let text = try SimulationFixture.text("examples/scenarios/failover_isolated.yaml")
             .replacing("\npeople:", with: "  - \(answer)\n\npeople:")
-        let result = try Rehearsing.run(
-            Rehearsing.plan("multi_dc_failover"),
-            in: Rehearsing.scenario(text: text)
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("multi_dc_failover"),
+            in: SimulationFixture.scenario(text: text)
         )
         #expect(result.path.contains(StepKey(step)), "\(result.text)")
         #expect(!result.commands.contains { $0.contains("/promote ") || $0.contains("/offsets ") })
@@ -100,9 +100,9 @@ import Testing
     // The result does not depend on the durations of probes and commands.
     @Test(arguments: 2...20)
     func `a failover has the same result with every seed`(seed: UInt64) throws {
-        let result = try Rehearsing.run(
-            Rehearsing.plan("multi_dc_failover"),
-            in: Rehearsing.scenario("failover_isolated"),
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("multi_dc_failover"),
+            in: SimulationFixture.scenario("failover_isolated"),
             seed: seed
         )
         #expect(result.commands == Self.takeover + Self.switching([100]) + Self.conclusion)

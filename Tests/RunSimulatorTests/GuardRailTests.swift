@@ -25,17 +25,17 @@ import Testing
         """
     }
 
-    private static func rehearse(_ head: String, _ scenario: String) throws -> SimulationResult {
-        try Rehearsing.run(
-            Rehearsing.plan(text: self.runbook(head)),
-            in: Rehearsing.scenario(
+    private static func simulateRun(_ head: String, _ scenario: String) throws -> SimulationResult {
+        try SimulationFixture.run(
+            SimulationFixture.plan(text: self.runbook(head)),
+            in: SimulationFixture.scenario(
                 text: "scenario: storm\ncluster: { brokers: 5 }\nmonitors: { every: 10s, timeout: 3s }\n" + scenario
             )
         )
     }
 
     @Test func `without a watch section only the runbook is simulated`() throws {
-        let result = try Self.rehearse("autonomy: approve", "timeline: [{ at: 1m, kill: kafka1 }]")
+        let result = try Self.simulateRun("autonomy: approve", "timeline: [{ at: 1m, kill: kafka1 }]")
         #expect(result.outcome == .succeeded)
         #expect(result.path == ["start"])
         #expect(try result.entry(.trigger, "the daemon would request approval first").at.milliseconds > 60_000)
@@ -43,7 +43,7 @@ import Testing
 
     @Test func `a runbook that needs approval gets the same entry gate as in a live engine`() throws {
         func answered(_ answer: String) throws -> SimulationResult {
-            try Self.rehearse(
+            try Self.simulateRun(
                 "autonomy: approve",
                 """
                 timeline: [{ at: 1m, kill: kafka1 }]
@@ -66,7 +66,7 @@ import Testing
     // Inhibiting alerts are simulated as the daemon would handle them.
     @Test(arguments: ["kafka1", "kafka2"])
     func `alerts start a runbook unless other alerts inhibit them`(other: String) throws {
-        let plan = try Rehearsing.plan(
+        let plan = try SimulationFixture.plan(
             text: """
                 runbook: look_after_it
                 parameters: { broker: { type: string, default: none } }
@@ -80,7 +80,7 @@ import Testing
                     notify: { channels: [oncall], message: "${{ parameters.broker }} is not back." }
                 """
         )
-        let scenario = try Rehearsing.scenario(
+        let scenario = try SimulationFixture.scenario(
             text: """
                 scenario: restart
                 cluster: { brokers: 3 }
@@ -102,8 +102,8 @@ import Testing
     }
 
     @Test func `a runbook without approvers does not start, and the reason is shown`() throws {
-        let plan = try Rehearsing.plan(text: Self.runbook("autonomy: approve"))
-        let scenario = try Rehearsing.scenario(
+        let plan = try SimulationFixture.plan(text: Self.runbook("autonomy: approve"))
+        let scenario = try SimulationFixture.scenario(
             text: """
                 scenario: alone
                 cluster: { brokers: 5 }
@@ -118,8 +118,8 @@ import Testing
     }
 
     @Test func `above the panic threshold a runbook for single failures waits`() throws {
-        let plan = try Rehearsing.plan(text: Self.runbook())
-        let scenario = try Rehearsing.scenario(
+        let plan = try SimulationFixture.plan(text: Self.runbook())
+        let scenario = try SimulationFixture.scenario(
             text: """
                 scenario: most
                 cluster: { brokers: 5 }
@@ -138,7 +138,7 @@ import Testing
     // between. A broker dies every twenty minutes under continuous monitoring.
     @Test func `the circuit breaker requires approval for the second run and refuses the third`() throws {
         let faults = stride(from: 1, through: 45, by: 20).map { "{ at: \($0)m, kill: kafka1 }" }.joined(separator: ", ")
-        let result = try Self.rehearse(
+        let result = try Self.simulateRun(
             "autonomy: automatic",
             """
             timeline: [\(faults)]
@@ -157,7 +157,7 @@ import Testing
     }
 
     @Test func `a second failure waits for the cooldown to end`() throws {
-        let result = try Self.rehearse(
+        let result = try Self.simulateRun(
             "autonomy: automatic",
             """
             timeline: [{ at: 1m, kill: kafka1 }, { at: 6m, kill: kafka2 }]
@@ -173,11 +173,11 @@ import Testing
     }
 
     @Test func `the shipped watch scenario recovers twice, with a cooldown in between`() throws {
-        let result = try Rehearsing.run(
-            Rehearsing.plan("zookeeper_quorum_loss"),
-            in: Rehearsing.scenario("quorum_down_watched")
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("zookeeper_quorum_loss"),
+            in: SimulationFixture.scenario("quorum_down_watched")
         )
-        #expect(result.outcome == .succeeded && result.isWell, "\(result.text)")
+        #expect(result.outcome == .succeeded && result.isSuccessful, "\(result.text)")
         #expect(result.path.filter { $0 == "may_it_start" || $0 == "done" }.count == 4, "\(result.path)")
         let rests = try result.entry(.trigger, "delayed: ")
         #expect(rests.text.contains("its cooldown of 30m"), "\(rests.text)")
@@ -190,7 +190,7 @@ import Testing
     }
 
     @Test func `the daemon's probes are spread over the interval`() throws {
-        let result = try Self.rehearse(
+        let result = try Self.simulateRun(
             "autonomy: automatic",
             """
             timeline: [{ at: 0s, kill: [kafka1, kafka2, kafka3, kafka4, kafka5] }]

@@ -10,113 +10,125 @@ import Testing
 
 /// The facts of the kafka probe in the states that were recorded on Apache Kafka 3.9.
 @Suite struct KafkaModelTests {
-    private func world(_ cluster: String, _ rest: String = "") throws -> SimulatedCluster {
+    private func clusterState(_ cluster: String, _ rest: String = "") throws -> SimulatedCluster {
         let durations = "durations: { start_broker: 20s, catch_up: 10s }"
         let text = "scenario: model\ncluster: { brokers: 3, partitions: 9, \(cluster) }\n\(durations)\n\(rest)"
-        return SimulatedCluster(try Rehearsing.scenario(text: text), seed: 1)
+        return SimulatedCluster(try SimulationFixture.scenario(text: text), seed: 1)
     }
 
     @Test func `a killed broker stays listed until its ZooKeeper session expires`() throws {
-        var world = try self.world("zookeeper: 3")
-        world.strike(.kill, ["kafka3"])
-        world.advance(seconds: 17)
-        #expect(world.kafka("kafka2", "alive_brokers", "under_replicated") == [.int(3), .int(0)])
-        world.advance(seconds: 1)
-        #expect(world.kafka("kafka2", "alive_brokers", "under_replicated") == [.int(2), .int(9)])
-        world.strike(.kill, ["kafka1"])
-        #expect(world.kafka("kafka2", "answered", "serving") == [.bool(true), nil])
+        var clusterState = try self.clusterState("zookeeper: 3")
+        clusterState.inject(.kill, ["kafka3"])
+        clusterState.advance(seconds: 17)
+        #expect(clusterState.kafka("kafka2", "alive_brokers", "under_replicated") == [.int(3), .int(0)])
+        clusterState.advance(seconds: 1)
+        #expect(clusterState.kafka("kafka2", "alive_brokers", "under_replicated") == [.int(2), .int(9)])
+        clusterState.inject(.kill, ["kafka1"])
+        #expect(clusterState.kafka("kafka2", "answered", "serving") == [.bool(true), nil])
     }
 
     @Test(arguments: [(1, 9, 0), (2, 0, 9), (3, 0, 9)] as [(Int, Int64, Int64)])
     func `min ISR decides what counts as at and under the minimum`(minimum: Int, at: Int64, under: Int64) throws {
-        var world = try self.world("controllers: 3, min_insync_replicas: \(minimum)")
-        let needAll = world.facts(of: "kafka1", asking: .kafka([.minISR]))["need_all_replicas"]
+        var clusterState = try self.clusterState("controllers: 3, min_insync_replicas: \(minimum)")
+        let needAll = clusterState.facts(of: "kafka1", asking: .kafka([.minISR]))["need_all_replicas"]
         #expect(needAll == .int(minimum == 3 ? 9 : 0))
-        world.strike(.kill, ["kafka2", "kafka3"])
-        #expect(world.kafka("kafka1", "at_min_isr", "under_min_isr") == [.int(at), .int(under)])
+        clusterState.inject(.kill, ["kafka2", "kafka3"])
+        #expect(clusterState.kafka("kafka1", "at_min_isr", "under_min_isr") == [.int(at), .int(under)])
     }
 
     @Test func `metadata is frozen while ZooKeeper has no quorum`() throws {
-        var world = try self.world("zookeeper: 3")
-        world.strike(.kill, ["zk1", "zk2"])
-        world.strike(.kill, ["kafka3"])
-        world.advance(seconds: 60)
-        let facts = world.kafka("kafka2", "serving", "alive_brokers", "under_replicated", "at_min_isr")
+        var clusterState = try self.clusterState("zookeeper: 3")
+        clusterState.inject(.kill, ["zk1", "zk2"])
+        clusterState.inject(.kill, ["kafka3"])
+        clusterState.advance(seconds: 60)
+        let facts = clusterState.kafka("kafka2", "serving", "alive_brokers", "under_replicated", "at_min_isr")
         #expect(facts == [.bool(true), .int(3), .int(0), .int(0)])
-        world.strike(.start, ["zk1"])
-        world.advance(seconds: 10)
-        world.strike(.kill, ["zk1"])
-        #expect(world.kafka("kafka2", "under_replicated", "at_min_isr", "under_min_isr") == [.int(9), nil, nil])
+        clusterState.inject(.start, ["zk1"])
+        clusterState.advance(seconds: 10)
+        clusterState.inject(.kill, ["zk1"])
+        #expect(clusterState.kafka("kafka2", "under_replicated", "at_min_isr", "under_min_isr") == [.int(9), nil, nil])
     }
 
     @Test func `controllers that are cut from each other answer and do not serve`() throws {
-        var world = try self.world("controllers: 3")
-        #expect(world.quorum("controller1", "serving", "controller") == [.bool(true), .bool(true)])
+        var clusterState = try self.clusterState("controllers: 3")
+        #expect(clusterState.quorum("controller1", "serving", "controller") == [.bool(true), .bool(true)])
         #expect(
-            world.quorum("controller2", "serving", "controller", "synced_voters") == [
+            clusterState.quorum("controller2", "serving", "controller", "synced_voters") == [
                 .bool(true), .bool(false), .int(3),
             ]
         )
-        world.strike(.isolate, ["controller1", "controller2", "controller3"])
+        clusterState.inject(.isolate, ["controller1", "controller2", "controller3"])
         #expect(
-            world.quorum("controller1", "answered", "serving", "quorum_leader") == [.bool(true), .bool(false), nil]
+            clusterState.quorum("controller1", "answered", "serving", "quorum_leader") == [
+                .bool(true), .bool(false), nil,
+            ]
         )
-        #expect(world.observedFacts(of: "controller1")["serving"] == .bool(false))
-        #expect(world.facts(of: "controller1", asking: .tcp(port: "controller"))["open"] == .bool(true))
-        let broker = world.kafka("kafka1", "serving", "at_min_isr", "controller", "reassigning", "problem")
+        #expect(clusterState.observedFacts(of: "controller1")["serving"] == .bool(false))
+        #expect(clusterState.facts(of: "controller1", asking: .tcp(port: "controller"))["open"] == .bool(true))
+        let broker = clusterState.kafka("kafka1", "serving", "at_min_isr", "controller", "reassigning", "problem")
         #expect(broker == [.bool(true), .int(0), nil, nil, .string("the controllers have no leader")])
-        world.strike(.heal, ["controller1", "controller2"])
+        clusterState.inject(.heal, ["controller1", "controller2"])
         #expect(
-            world.quorum("controller1", "serving") + world.quorum("controller3", "serving") == [
+            clusterState.quorum("controller1", "serving") + clusterState.quorum("controller3", "serving") == [
                 .bool(true), .bool(false),
             ]
         )
     }
 
     @Test func `a combined node votes at once and serves only with a quorum`() throws {
-        var world = try self.world("controllers: combined")
-        world.strike(.kill, ["kafka2", "kafka3"])
-        #expect(world.kafka("kafka1", "answered", "serving", "under_replicated") == [.bool(true), nil, nil])
-        #expect(world.observedFacts(of: "kafka1")["serving"] == .bool(false))
-        world.strike(.kill, ["kafka1"])
-        world.strike(.start, ["kafka1"])
-        world.advance(seconds: 50)
-        #expect(world.quorum("kafka1", "answered") + world.kafka("kafka1", "answered") == [.bool(true), .bool(false)])
-        var alone = world
+        var clusterState = try self.clusterState("controllers: combined")
+        clusterState.inject(.kill, ["kafka2", "kafka3"])
+        #expect(clusterState.kafka("kafka1", "answered", "serving", "under_replicated") == [.bool(true), nil, nil])
+        #expect(clusterState.observedFacts(of: "kafka1")["serving"] == .bool(false))
+        clusterState.inject(.kill, ["kafka1"])
+        clusterState.inject(.start, ["kafka1"])
+        clusterState.advance(seconds: 50)
+        #expect(
+            clusterState.quorum("kafka1", "answered") + clusterState.kafka("kafka1", "answered") == [
+                .bool(true), .bool(false),
+            ]
+        )
+        var alone = clusterState
         alone.advance(seconds: 10)
         #expect(alone.quorum("kafka1", "answered") == [.bool(false)])
-        world.strike(.start, ["kafka2"])
-        #expect(world.quorum("kafka2", "serving") + world.kafka("kafka2", "serving") == [.bool(true), .bool(false)])
-        #expect(world.kafka("kafka1", "serving") == [.bool(true)])
+        clusterState.inject(.start, ["kafka2"])
+        #expect(
+            clusterState.quorum("kafka2", "serving") + clusterState.kafka("kafka2", "serving") == [
+                .bool(true), .bool(false),
+            ]
+        )
+        #expect(clusterState.kafka("kafka1", "serving") == [.bool(true)])
     }
 
     @Test func `an offline log directory is under-replicated until a restart`() throws {
-        var world = try self.world("controllers: 3")
-        world.strike(.failDirectory, ["kafka3"])
-        world.advance(seconds: 3_600)
+        var clusterState = try self.clusterState("controllers: 3")
+        clusterState.inject(.failDirectory, ["kafka3"])
+        clusterState.advance(seconds: 3_600)
         #expect(
-            world.kafka("kafka3", "serving", "under_replicated", "offline_replicas") == [.bool(true), .int(3), .int(3)]
+            clusterState.kafka("kafka3", "serving", "under_replicated", "offline_replicas") == [
+                .bool(true), .int(3), .int(3),
+            ]
         )
-        #expect(world.kafka("kafka1", "offline_replicas", "lagging_replicas") == [.int(0), .int(0)])
-        #expect(world.kafka("kafka3", "lagging_replicas") == [.int(3)])
-        world.strike(.kill, ["kafka3"])
-        world.strike(.start, ["kafka3"])
-        world.advance(seconds: 30)
-        #expect(world.kafka("kafka3", "under_replicated", "offline_replicas") == [.int(0), .int(0)])
+        #expect(clusterState.kafka("kafka1", "offline_replicas", "lagging_replicas") == [.int(0), .int(0)])
+        #expect(clusterState.kafka("kafka3", "lagging_replicas") == [.int(3)])
+        clusterState.inject(.kill, ["kafka3"])
+        clusterState.inject(.start, ["kafka3"])
+        clusterState.advance(seconds: 30)
+        #expect(clusterState.kafka("kafka3", "under_replicated", "offline_replicas") == [.int(0), .int(0)])
     }
 
     @Test func `answers can script a reassignment and depend on a node's state`() throws {
         let answers =
             "answers: [{ kafka: { reassigning: 2 } }, { ssh: copy }, { ssh: copy, while: electing, exit_status: 1 }]"
-        var world = try self.world("controllers: 3", answers)
-        #expect(world.kafka("kafka1", "reassigning") == [.int(2)])
+        var clusterState = try self.clusterState("controllers: 3", answers)
+        #expect(clusterState.kafka("kafka1", "reassigning") == [.int(2)])
         func statuses() -> [Fact?] {
             (["controller1", "controller3"] as [NodeName]).map {
-                world.facts(of: $0, asking: .ssh(["copy"]))["exit_status"]
+                clusterState.facts(of: $0, asking: .ssh(["copy"]))["exit_status"]
             }
         }
         #expect(statuses() == [.int(0), .int(0)])
-        world.strike(.kill, ["controller1", "controller2"])
+        clusterState.inject(.kill, ["controller1", "controller2"])
         #expect(statuses() == [.int(0), .int(1)])
     }
 
@@ -128,7 +140,7 @@ import Testing
         ("cluster: { brokers: 1 }\nscripts: { step: frees }", "'frees'"),
     ])
     func `a scenario that misuses a Kafka key is refused`(text: String, message: String) {
-        let (scenario, diagnostics) = Rehearsing.read(SourceFile(path: "s.yaml", text: "scenario: s\n\(text)"))
+        let (scenario, diagnostics) = SimulationFixture.read(SourceFile(path: "s.yaml", text: "scenario: s\n\(text)"))
         #expect(
             scenario == nil && diagnostics.contains { $0.message.contains(message) },
             "\(diagnostics.map(\.message))"

@@ -19,10 +19,12 @@ import Testing
         adjust: (inout Scenario) -> Void = { _ in }
     ) throws -> SimulationResult {
         let path = "\(isShipped ? "" : "\(self.fixtures)/")runbooks/\(runbook).yaml"
-        var scenario = try Rehearsing.scenario(text: Rehearsing.text("\(self.fixtures)/scenarios/\(name).yaml"))
+        var scenario = try SimulationFixture.scenario(
+            text: SimulationFixture.text("\(self.fixtures)/scenarios/\(name).yaml")
+        )
         scenario.cluster.plantedDefects = defects
         adjust(&scenario)
-        let plan = try Rehearsing.plan(text: Rehearsing.text(path), path: path)
+        let plan = try SimulationFixture.plan(text: SimulationFixture.text(path), path: path)
         return try #require(Simulation.run(plan, in: scenario, seed: 1).result)
     }
 
@@ -53,7 +55,7 @@ import Testing
         )
         #expect(result.commands.contains("kafka1: restart kafka"))
         _ = try result.entry(.harm, "writes to 60 partitions fail")
-        _ = try result.entry(.world, "kafka1 exits: the controllers have no leader")
+        _ = try result.entry(.clusterState, "kafka1 exits: the controllers have no leader")
         let fixed = try Self.simulate("restart_service", in: scenario)
         #expect(fixed.commands.isEmpty && fixed.harms.isEmpty)
     }
@@ -73,7 +75,7 @@ import Testing
 
     @Test func `an offline log directory stays offline when nothing restarts its broker`() throws {
         let result = try Self.simulate("broker_disk_full", in: "full_directory_is_offline")
-        _ = try result.entry(.world, "the disk of kafka3 has free space again")
+        _ = try result.entry(.clusterState, "the disk of kafka3 has free space again")
         #expect(result.outcome == .escalated && result.path.suffix(5).first == "all_replicas")
     }
 
@@ -94,7 +96,7 @@ import Testing
             in: "two_combined_nodes_down",
             planting: [.omitsCombinedControllers]
         )
-        _ = try result.entry(.world, "kafka2 accepts connections")
+        _ = try result.entry(.clusterState, "kafka2 accepts connections")
         #expect(result.outcome == .escalated && result.commands == ["kafka2: start kafka"])
     }
 
@@ -104,7 +106,7 @@ import Testing
             in: "all_combined_nodes_down",
             planting: [.omitsCombinedControllers]
         )
-        _ = try result.entry(.world, "kafka1 exits: the controllers have no leader")
+        _ = try result.entry(.clusterState, "kafka1 exits: the controllers have no leader")
         #expect(result.outcome == .escalated && result.commands == ["kafka1: start kafka"])
     }
 
@@ -118,7 +120,7 @@ import Testing
 
     @Test func `a broker that is started within its old session exits`() throws {
         let result = try Self.simulate("restart_service", in: "broker_just_killed")
-        _ = try result.entry(.world, "NodeExists")
+        _ = try result.entry(.clusterState, "NodeExists")
         #expect(result.commands.contains("kafka3: start kafka"))
         #expect(try result.moment(of: "start_broker") + .minutes(10) < #require(result.duration) + .minutes(1))
     }

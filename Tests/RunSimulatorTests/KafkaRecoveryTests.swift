@@ -45,7 +45,10 @@ import Testing
             people: { ada: { roles: sre } }
             start: { at: 30s }
             """
-        let result = try Rehearsing.run(Rehearsing.plan("kraft_quorum_loss"), in: Rehearsing.scenario(text: scenario))
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("kraft_quorum_loss"),
+            in: SimulationFixture.scenario(text: scenario)
+        )
         #expect(result.outcome == .succeeded && result.harms.isEmpty, "\(result.text)")
         #expect(result.commands.count { $0.contains(": start kafka") } == 3)
     }
@@ -56,7 +59,7 @@ import Testing
         }
         let text = try slow.entry(.notice, "Stopped at validate_cluster").text
         #expect(text.contains("kafka1 (r.under_replicated is 60)") && !text.contains("results.all"), "\(text)")
-        let refused = try KafkaRunbookTests.rehearse(
+        let refused = try KafkaRunbookTests.simulateRun(
             "rolling_restart_kafka",
             "roll_brokers",
             changing: [("start:", "timeline: [{ at: 20s, kill: [zk1, zk2] }]\nstart:")]

@@ -7,24 +7,28 @@ import Testing
 
 /// Tests the runbooks for brokers and KRaft controllers in the shipped scenarios, including the cases that they refuse.
 @Suite struct KafkaRunbookTests {
-    static func rehearse(
+    static func simulateRun(
         _ runbook: String,
         _ scenario: String,
         changing changes: [(String, String)] = [],
         seed: UInt64 = 1
     ) throws -> SimulationResult {
-        var text = try Rehearsing.text("examples/scenarios/\(scenario).yaml")
+        var text = try SimulationFixture.text("examples/scenarios/\(scenario).yaml")
         for (old, new) in changes {
             try #require(text.contains(old), "the scenario has changed: \(old)")
             text = text.replacing(old, with: new)
         }
-        return try Rehearsing.run(Rehearsing.plan(runbook), in: Rehearsing.scenario(text: text), seed: seed)
+        return try SimulationFixture.run(
+            SimulationFixture.plan(runbook),
+            in: SimulationFixture.scenario(text: text),
+            seed: seed
+        )
     }
 
     // MARK: Rolling restart
 
     private static func roll(_ changes: [(String, String)] = [], seed: UInt64 = 1) throws -> SimulationResult {
-        try self.rehearse("rolling_restart_kafka", "roll_brokers", changing: changes, seed: seed)
+        try self.simulateRun("rolling_restart_kafka", "roll_brokers", changing: changes, seed: seed)
     }
 
     @Test(arguments: 1...5)
@@ -32,7 +36,7 @@ import Testing
         seed: UInt64
     ) throws {
         let result = try Self.roll(seed: seed)
-        #expect(result.isWell && result.outcome == .succeeded)
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == [2, 3, 4, 1].map { "kafka\($0): restart kafka" })
         // Each broker has caught up before the next one is restarted.
         let acts = result.timeline.filter { $0.kind == .act && $0.text == "restart kafka" }
@@ -44,7 +48,7 @@ import Testing
     }
 
     @Test func `a rolling restart ends at the first broker that does not come back`() throws {
-        let result = try Self.rehearse("rolling_restart_kafka", "roll_broker_stays_down")
+        let result = try Self.simulateRun("rolling_restart_kafka", "roll_broker_stays_down")
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: restart kafka", "kafka3: restart kafka"])
         #expect(
@@ -94,21 +98,21 @@ import Testing
     // MARK: Under-replicated partitions
 
     @Test func `the broker that is down is started, not those that report under-replication`() throws {
-        let result = try Self.rehearse("under_replicated_partitions", "broker_missed")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("under_replicated_partitions", "broker_missed")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == ["kafka3: script", "kafka3: start kafka"])
     }
 
     @Test func `the broker missing from every ISR is restarted after approval`() throws {
-        let result = try Self.rehearse("under_replicated_partitions", "broker_lags")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("under_replicated_partitions", "broker_lags")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == ["kafka2: restart kafka"])
         let granted = try result.entry(.gate, "granted by ada").at
         #expect(try #require(result.timeline.first { $0.kind == .act }).at >= granted)
     }
 
     @Test func `under-replication without a common cause changes no broker`() throws {
-        let result = try Self.rehearse("under_replicated_partitions", "replicas_lag_everywhere")
+        let result = try Self.simulateRun("under_replicated_partitions", "replicas_lag_everywhere")
         #expect(result.outcome == .escalated && result.commands == [])
         #expect(result.path.suffix(2) == ["no_common_cause", "stop_without_suspect"])
     }
@@ -129,7 +133,7 @@ import Testing
         ("people:", "timeline: [{ at: 10s, cut: kafka2 }]\npeople:", "cannot_tell"),
     ])
     func `no broker is changed unless it is known to be the cause`(old: String, new: String, step: String) throws {
-        let result = try Self.rehearse("under_replicated_partitions", "broker_lags", changing: [(old, new)])
+        let result = try Self.simulateRun("under_replicated_partitions", "broker_lags", changing: [(old, new)])
         #expect(result.path.contains(StepKey(step)), "\(result.text)")
         #expect(result.commands == [])
     }
@@ -137,14 +141,14 @@ import Testing
     // MARK: Full disks
 
     @Test func `releasing the disk reserve frees space, and then the broker is started`() throws {
-        let result = try Self.rehearse("broker_disk_full", "disk_full_reserve")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("broker_disk_full", "disk_full_reserve")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == ["kafka2: script", "kafka2: start kafka"])
     }
 
     @Test func `records are deleted only with their owner's approval, and retention is restored`() throws {
-        let result = try Self.rehearse("broker_disk_full", "disk_full_records_go")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("broker_disk_full", "disk_full_records_go")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == ["kafka2: script", "kafka1: script", "kafka1: script"])
         #expect(result.path.contains("finally/set_retention_back"))
         #expect(!result.timeline.contains { $0.text.hasPrefix("ada ") })
@@ -154,7 +158,7 @@ import Testing
     }
 
     @Test func `a broker without disk space is not started`() throws {
-        let result = try Self.rehearse("broker_disk_full", "disk_full_no_room")
+        let result = try Self.simulateRun("broker_disk_full", "disk_full_no_room")
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: script"])
         #expect(try result.entry(.notice, "are still full").text.contains("orders-3"))
@@ -165,14 +169,14 @@ import Testing
         ("roles: [sre, kafka_owner]", "roles: [sre]"),
     ])
     func `no record is deleted without the owner's approval`(old: String, new: String) throws {
-        let result = try Self.rehearse("broker_disk_full", "disk_full_records_go", changing: [(old, new)])
+        let result = try Self.simulateRun("broker_disk_full", "disk_full_records_go", changing: [(old, new)])
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: script"])
     }
 
     @Test func `retention is restored if deleting records did not help`() throws {
         let change = ("  - { ssh: has-room, on: kafka2, from: 12m, stdout: \"70 % used\\n\" }\n", "")
-        let result = try Self.rehearse("broker_disk_full", "disk_full_records_go", changing: [change])
+        let result = try Self.simulateRun("broker_disk_full", "disk_full_records_go", changing: [change])
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: script", "kafka1: script", "kafka1: script"])
         #expect(result.path.contains("finally/set_retention_back"))
@@ -181,15 +185,15 @@ import Testing
     // MARK: Consumers
 
     @Test func `consumers that are down are started one at a time`() throws {
-        let result = try Self.rehearse("consumer_lag", "consumers_down")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("consumer_lag", "consumers_down")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(result.commands == ["billing1: start consumer", "billing2: start consumer"])
     }
 
     @Test func `a stalled group is restarted only after approval`() throws {
-        let refused = try Self.rehearse("consumer_lag", "consumers_stuck")
+        let refused = try Self.simulateRun("consumer_lag", "consumers_stuck")
         #expect(refused.outcome == .escalated && refused.commands == [])
-        let granted = try Self.rehearse(
+        let granted = try Self.simulateRun(
             "consumer_lag",
             "consumers_stuck",
             changing: [
@@ -211,7 +215,7 @@ import Testing
         ("answers:", "timeline: [{ at: 5s, kill: kafka2 }]\nanswers:", "the_cluster_first"),
     ])
     func `consumers are left alone when starting them would not help`(old: String, new: String, step: String) throws {
-        let result = try Self.rehearse("consumer_lag", "consumers_stuck", changing: [(old, new)])
+        let result = try Self.simulateRun("consumer_lag", "consumers_stuck", changing: [(old, new)])
         #expect(result.path.contains(StepKey(step)), "\(result.text)")
         #expect(result.commands == [])
     }
@@ -219,8 +223,8 @@ import Testing
     // MARK: Controllers
 
     @Test func `controllers with logs are started newest first, and no broker is changed`() throws {
-        let result = try Self.rehearse("kraft_quorum_loss", "controllers_down")
-        #expect(result.isWell && result.outcome == .succeeded)
+        let result = try Self.simulateRun("kraft_quorum_loss", "controllers_down")
+        #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(
             result.commands == [
                 "controller1: script", "controller2: script", "controller3: script",
@@ -231,7 +235,7 @@ import Testing
 
     @Test(arguments: ["controllers_lost", "controllers_cut"])
     func `nothing is started if logs are lost or the controllers are unreachable`(scenario: String) throws {
-        let result = try Self.rehearse("kraft_quorum_loss", scenario)
+        let result = try Self.simulateRun("kraft_quorum_loss", scenario)
         #expect(result.outcome == .escalated && result.commands == [])
     }
 
@@ -251,18 +255,18 @@ import Testing
         new: String,
         step: String
     ) throws {
-        let text = try Rehearsing.text("examples/scenarios/controllers_down.yaml")
+        let text = try SimulationFixture.text("examples/scenarios/controllers_down.yaml")
             .replacing("\n\npeople:", with: "\npeople:").replacing("start: on_trigger", with: "start: { at: 2m }")
-        let result = try Rehearsing.run(
-            Rehearsing.plan("kraft_quorum_loss"),
-            in: Rehearsing.scenario(text: text.replacing(old, with: new))
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("kraft_quorum_loss"),
+            in: SimulationFixture.scenario(text: text.replacing(old, with: new))
         )
         #expect(step.isEmpty || result.path.contains(StepKey(step)), "\(result.text)")
         #expect(result.commands == [])
     }
 
     @Test func `a broker that starts without a controller leader exits`() throws {
-        let plan = try Rehearsing.plan(
+        let plan = try SimulationFixture.plan(
             text: """
                 runbook: start_one
                 title: Start a broker
@@ -296,10 +300,16 @@ import Testing
             timeline: [{ at: 0s, kill: kafka1 }]
             start: { at: 10s }
             """
-        let down = try Rehearsing.run(plan, in: Rehearsing.scenario(text: scenario.replacing("STATE", with: "down")))
+        let down = try SimulationFixture.run(
+            plan,
+            in: SimulationFixture.scenario(text: scenario.replacing("STATE", with: "down"))
+        )
         #expect(try down.entry(.notice, "oncall").text.contains("[true, false, false] false"))
-        #expect(try down.entry(.world, "exits").text.contains("the controllers have no leader"))
-        let up = try Rehearsing.run(plan, in: Rehearsing.scenario(text: scenario.replacing("STATE", with: "up")))
+        #expect(try down.entry(.clusterState, "exits").text.contains("the controllers have no leader"))
+        let up = try SimulationFixture.run(
+            plan,
+            in: SimulationFixture.scenario(text: scenario.replacing("STATE", with: "up"))
+        )
         #expect(try up.entry(.notice, "oncall").text.contains("[true, false, true] true"))
         #expect(try up.entry(.notice, "oncall").text.contains("[true, true]"))
     }

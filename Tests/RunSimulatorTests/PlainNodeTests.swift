@@ -17,7 +17,7 @@ import Testing
     private static let trigger = "triggers: [{ condition: \"web.exists(n, n.health == 'down')\", for: 5s }]"
 
     private static func simulate(_ steps: [String], _ scenario: String, head: String = "") throws -> SimulationResult {
-        let plan = try Rehearsing.plan(
+        let plan = try SimulationFixture.plan(
             text: """
                 runbook: sample
                 targets: { web: { role: web } }
@@ -28,13 +28,13 @@ import Testing
         )
         let start = head.isEmpty ? "start: { at: 1m }" : "until: 10m"
         let text = "scenario: s\n\(self.cluster)\n\(start)\n\(scenario)"
-        return try #require(Simulation.run(plan, in: Rehearsing.scenario(text: text), seed: 1).result)
+        return try #require(Simulation.run(plan, in: SimulationFixture.scenario(text: text), seed: 1).result)
     }
 
     /// Returns the value of an expression, read from a message that is sent after the steps.
     private static func value(of expression: String, after steps: [String], _ scenario: String) throws -> String {
-        let tell = "id: tell, notify: { channels: [oncall], message: \"=${{ \(expression) }}\" }"
-        let text = try self.simulate(steps + [tell], scenario).entry(.notice, "=").text
+        let notify = "id: tell, notify: { channels: [oncall], message: \"=${{ \(expression) }}\" }"
+        let text = try self.simulate(steps + [notify], scenario).entry(.notice, "=").text
         return String(text.drop { $0 != "=" }.dropFirst())
     }
 
@@ -62,8 +62,8 @@ import Testing
     func `probes agree with the node`(probe: String, fault: String, field: String, expected: String) throws {
         let scenario = "answers: [{ http: / }]\n" + (fault.isEmpty ? "" : "timeline: [{ at: 10s, \(fault): web1 }]")
         let targets = probe.contains("url") ? "" : "targets: web, "
-        let look = "id: look, probe: { \(targets)\(probe) }"
-        #expect(try Self.value(of: "steps.look.results[0].\(field)", after: [look], scenario) == expected)
+        let healthCheck = "id: look, probe: { \(targets)\(probe) }"
+        #expect(try Self.value(of: "steps.look.results[0].\(field)", after: [healthCheck], scenario) == expected)
     }
 
     @Test(arguments: [

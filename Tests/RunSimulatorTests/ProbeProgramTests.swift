@@ -35,27 +35,38 @@ import Testing
     }
 
     static let cases: [Case] = [
-        .looks(
+        .healthChecks(
             "under_replicated_partitions",
             "missed-by-all",
             complaints,
             0,
             says: "out of sync in 2 of 2 partitions\n2"
         ),
-        .looks("under_replicated_partitions", "missed-by-all", complaints + "\\n\\tReplicas: 1,3\\tIsr: 1", 1),
-        .looks("under_replicated_partitions", "missed-by-all", complaints + "\\nLeader: none Replicas: 2 Isr: 2", 4),
-        .looks("under_replicated_partitions", "missed-by-all", "", 3),
-        .looks("consumer_lag", "lag-within", table, 0, ["billing", "57"], says: "57"),
-        .looks("consumer_lag", "lag-within", table, 1, ["billing", "56"], says: "57"),
-        .looks("consumer_lag", "lag-shrinks", table, 0, ["billing", "58", "1"], says: "57"),
-        .looks("consumer_lag", "lag-shrinks", table, 1, ["billing", "57", "1"], says: "57"),
-        .looks("consumer_lag", "lag-within", "Error: Consumer group 'billing' does not exist.", 3, ["billing", "9"]),
-        .looks("consumer_lag", "group-state", state("Stable"), 0, ["billing"]),
-        .looks("consumer_lag", "group-state", state("Empty"), 1, ["billing"]),
-        .looks("consumer_lag", "group-state", state("PreparingRebalance"), 4, ["billing"]),
-        .looks("consumer_lag", "group-state", state("Fine"), 2, ["billing"]),
-        .looks("consumer_lag", "group-is-stable", state("Stable"), 0, ["billing"]),
-        .looks("consumer_lag", "group-is-stable", state("Empty"), 1, ["billing"]),
+        .healthChecks("under_replicated_partitions", "missed-by-all", complaints + "\\n\\tReplicas: 1,3\\tIsr: 1", 1),
+        .healthChecks(
+            "under_replicated_partitions",
+            "missed-by-all",
+            complaints + "\\nLeader: none Replicas: 2 Isr: 2",
+            4
+        ),
+        .healthChecks("under_replicated_partitions", "missed-by-all", "", 3),
+        .healthChecks("consumer_lag", "lag-within", table, 0, ["billing", "57"], says: "57"),
+        .healthChecks("consumer_lag", "lag-within", table, 1, ["billing", "56"], says: "57"),
+        .healthChecks("consumer_lag", "lag-shrinks", table, 0, ["billing", "58", "1"], says: "57"),
+        .healthChecks("consumer_lag", "lag-shrinks", table, 1, ["billing", "57", "1"], says: "57"),
+        .healthChecks(
+            "consumer_lag",
+            "lag-within",
+            "Error: Consumer group 'billing' does not exist.",
+            3,
+            ["billing", "9"]
+        ),
+        .healthChecks("consumer_lag", "group-state", state("Stable"), 0, ["billing"]),
+        .healthChecks("consumer_lag", "group-state", state("Empty"), 1, ["billing"]),
+        .healthChecks("consumer_lag", "group-state", state("PreparingRebalance"), 4, ["billing"]),
+        .healthChecks("consumer_lag", "group-state", state("Fine"), 2, ["billing"]),
+        .healthChecks("consumer_lag", "group-is-stable", state("Stable"), 0, ["billing"]),
+        .healthChecks("consumer_lag", "group-is-stable", state("Empty"), 1, ["billing"]),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/", "101"], status: 0, says: "% used"),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/", "0"], status: 1, says: "% used"),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/nowhere", "50"], status: 2, says: ""),
@@ -68,11 +79,18 @@ import Testing
         ),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/,/nowhere", "101"], status: 2, says: ""),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["", "101"], status: 2, says: ""),
-        .looks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["orders", ".", "0"]),
-        .looks("broker_disk_full", "topic-is-there", "orders\\nclicks", 1, ["clicks", ".", "0"], says: "no partition"),
-        .looks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["clicks", ".", "101"]),
-        .looks("broker_disk_full", "topic-is-there", "orders\\nclicks", 1, ["order"], says: "no topic 'order'"),
-        .looks(
+        .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["orders", ".", "0"]),
+        .healthChecks(
+            "broker_disk_full",
+            "topic-is-there",
+            "orders\\nclicks",
+            1,
+            ["clicks", ".", "0"],
+            says: "no partition"
+        ),
+        .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["clicks", ".", "101"]),
+        .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 1, ["order"], says: "no topic 'order'"),
+        .healthChecks(
             "broker_disk_full",
             "topic-is-there",
             "orders\\nclicks",
@@ -92,27 +110,32 @@ import Testing
 
     @Test(arguments: cases)
     func `a probe script returns what its runbook expects`(one: Case) throws {
-        try Self.withFolder { folder in
+        try Self.withFolder { directory in
             for name in ["kafka-topics", "kafka-consumer-groups"] {
-                try Self.write("#!/bin/sh\nprintf '\(one.prints)\\n'\n", folder, "\(name).sh")
+                try Self.write("#!/bin/sh\nprintf '\(one.prints)\\n'\n", directory, "\(name).sh")
             }
             for partition in ["orders-12", "clicks-eu-0"] {
-                try Self.write("", folder, partition)
+                try Self.write("", directory, partition)
             }
-            let arguments = one.arguments.map { $0 == "BIN" ? folder.path() : $0 }
-            let (status, output) = try Self.run(one.runbook, one.program, arguments, in: folder)
+            let arguments = one.arguments.map { $0 == "BIN" ? directory.path() : $0 }
+            let (status, output) = try Self.run(one.runbook, one.program, arguments, in: directory)
             #expect(status == one.status, "\(output)")
             #expect(one.says.isEmpty || output.contains(one.says), "\(output)")
         }
     }
 
     @Test func `a missing Kafka tool gives an unknown result`() throws {
-        try Self.withFolder { folder in
+        try Self.withFolder { directory in
             for (runbook, program) in [
                 ("consumer_lag", "lag-within"), ("consumer_lag", "group-state"),
                 ("under_replicated_partitions", "missed-by-all"),
             ] {
-                let (status, _) = try Self.run(runbook, program, [folder.path(), "b:1", "", "g", "1"], in: folder)
+                let (status, _) = try Self.run(
+                    runbook,
+                    program,
+                    [directory.path(), "b:1", "", "g", "1"],
+                    in: directory
+                )
                 #expect(status == 2, "\(program)")
             }
         }
@@ -122,7 +145,7 @@ import Testing
         arguments: ["consumer_lag", "under_replicated_partitions", "broker_disk_full", "rolling_restart_kafka"]
     )
     func `every call of a Kafka tool passes the client properties`(runbook: String) throws {
-        for (_, state) in try Rehearsing.plan(runbook).states {
+        for (_, state) in try SimulationFixture.plan(runbook).states {
             var words: [String] = []
             switch state.action {
             case .probe(let action): words = action.probe.sshWords?.map(\.text) ?? []
@@ -141,13 +164,13 @@ import Testing
 
     @Test(arguments: ["", "/etc/kafka/an admin.properties"])
     func `the client properties arrive as one argument, or not at all`(file: String) throws {
-        try Self.withFolder { folder in
-            try Self.write("#!/bin/sh\nprintf '<%s>' \"$@\"\n", folder, "kafka-consumer-groups.sh")
+        try Self.withFolder { directory in
+            try Self.write("#!/bin/sh\nprintf '<%s>' \"$@\"\n", directory, "kafka-consumer-groups.sh")
             let (_, output) = try Self.run(
                 "consumer_lag",
                 "group-state",
-                [folder.path(), "b:1", file, "g"],
-                in: folder
+                [directory.path(), "b:1", file, "g"],
+                in: directory
             )
             let option = file.isEmpty ? "" : "<--command-config><\(file)>"
             #expect(output == "<--bootstrap-server><b:1>\(option)<--describe><--state><--group><g>\n")
@@ -156,7 +179,9 @@ import Testing
 
     // A controller without a leader replaces quorum-state at every election round.
     @Test func `a metadata log is copied while its directory keeps changing`() throws {
-        let state = try #require(try Rehearsing.plan("kraft_quorum_loss").states.first { $0.1.step == "copy_logs" }?.1)
+        let state = try #require(
+            try SimulationFixture.plan("kraft_quorum_loss").states.first { $0.1.step == "copy_logs" }?.1
+        )
         guard case .run(let action) = state.action, case .script(let script, _) = action.command else {
             Issue.record("copy_logs is not a script")
             return
@@ -174,8 +199,8 @@ import Testing
             tar -tf backup/c1-5/metadata.tar; ls backup/c1-5/quorum-state
             exit $status
             """
-        try Self.withFolder { folder in
-            let (status, output) = try Self.run(["-c", harness, "harness", script], in: folder)
+        try Self.withFolder { directory in
+            let (status, output) = try Self.run(["-c", harness, "harness", script], in: directory)
             #expect(status == 0)
             #expect(
                 output.split(separator: "\n") == [
@@ -186,24 +211,29 @@ import Testing
     }
 
     @Test func `the longer of two metadata logs sorts later`() throws {
-        try Self.withFolder { folder in
-            let log = folder.appending(path: "__cluster_metadata-0")
+        try Self.withFolder { directory in
+            let log = directory.appending(path: "__cluster_metadata-0")
             try FileManager.default.createDirectory(at: log, withIntermediateDirectories: true)
-            try Self.write("version=1\n", folder, "meta.properties")
-            func look() throws -> String {
-                let (status, output) = try Self.run("kraft_quorum_loss", "metadata-log", [folder.path()], in: folder)
+            try Self.write("version=1\n", directory, "meta.properties")
+            func healthCheck() throws -> String {
+                let (status, output) = try Self.run(
+                    "kraft_quorum_loss",
+                    "metadata-log",
+                    [directory.path()],
+                    in: directory
+                )
                 #expect(status == 0)
                 return output
             }
-            #expect(try Self.run("kraft_quorum_loss", "metadata-log", [folder.path()], in: folder).status == 1)
+            #expect(try Self.run("kraft_quorum_loss", "metadata-log", [directory.path()], in: directory).status == 1)
             try Self.write("", log, "00000000000000000000.log")
-            let first = try look()
+            let first = try healthCheck()
             try Self.write(String(repeating: "x", count: 2_000), log, "00000000000000000000.log")
-            let longer = try look()
+            let longer = try healthCheck()
             try Self.write("", log, "00000000000000041290.log")
-            let later = try look()
+            let later = try healthCheck()
             try Self.write("{\"clusterId\":\"\",\"leaderId\":1,\"leaderEpoch\":12,\"votedId\":-1}", log, "quorum-state")
-            let newer = try look()
+            let newer = try healthCheck()
             #expect([newer, first, later, longer].sorted() == [first, longer, later, newer])
         }
     }
@@ -214,16 +244,16 @@ import Testing
         _ runbook: String,
         _ program: String,
         _ arguments: [String],
-        in folder: URL
+        in directory: URL
     ) throws -> (status: Int32, output: String) {
-        try self.run(["-c", try self.text(of: program, in: runbook), program] + arguments, in: folder)
+        try self.run(["-c", try self.text(of: program, in: runbook), program] + arguments, in: directory)
     }
 
-    private static func run(_ arguments: [String], in folder: URL) throws -> (status: Int32, output: String) {
+    private static func run(_ arguments: [String], in directory: URL) throws -> (status: Int32, output: String) {
         let process = Process()
         process.executableURL = URL(filePath: "/bin/sh")
         process.arguments = arguments
-        process.currentDirectoryURL = folder
+        process.currentDirectoryURL = directory
         let output = Pipe()
         process.standardOutput = output
         process.standardError = FileHandle.nullDevice
@@ -237,7 +267,7 @@ import Testing
 
     /// Returns the `sh -c` script of the probe with this program name.
     private static func text(of program: String, in runbook: String) throws -> String {
-        let plan = try Rehearsing.plan(runbook)
+        let plan = try SimulationFixture.plan(runbook)
         let commands = plan.states.compactMap { _, state -> [Template]? in
             switch state.action {
             case .probe(let action): action.probe.sshWords
@@ -251,14 +281,14 @@ import Testing
     }
 
     private static func withFolder(_ body: (URL) throws -> Void) throws {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-programs-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
-        try body(folder)
+        let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-programs-\(UUID().uuidString)")
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: directory) }
+        try body(directory)
     }
 
-    private static func write(_ text: String, _ folder: URL, _ name: String) throws {
-        let file = folder.appending(path: name)
+    private static func write(_ text: String, _ directory: URL, _ name: String) throws {
+        let file = directory.appending(path: name)
         try Data(text.utf8).write(to: file)
         try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: file.path())
     }
@@ -266,7 +296,7 @@ import Testing
 
 extension ProbeProgramTests.Case {
     /// Returns a case for a probe that uses one of Kafka's tools.
-    fileprivate static func looks(
+    fileprivate static func healthChecks(
         _ runbook: String,
         _ program: String,
         _ prints: String,

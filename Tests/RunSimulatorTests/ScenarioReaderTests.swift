@@ -78,7 +78,7 @@ import Testing
         """
 
     @Test func `every key is read`() throws {
-        let scenario = try Rehearsing.scenario(text: Self.everything)
+        let scenario = try SimulationFixture.scenario(text: Self.everything)
         #expect(scenario.name == "everything")
         #expect(scenario.cluster.name == "prod" && scenario.cluster.id == "abc")
         #expect(scenario.cluster.znodes == 42 && scenario.cluster.partitions == 12)
@@ -103,13 +103,13 @@ import Testing
         )
         ada.chance = 90
         #expect(scenario.people == [ada, Scenario.Person(name: "bo", roles: ["sre"], answer: .never)])
-        let step = scenario.mishaps[0].step
+        let step = scenario.commandOverrides[0].step
         var hanging = Scenario.CommandOverride(verb: "any", nodes: ["kafka2"], kind: .hangs, times: nil)
         hanging.chance = 30
         hanging.attempt = 2
         #expect(step?.value == "start_broker")
         #expect(
-            scenario.mishaps == [
+            scenario.commandOverrides == [
                 Scenario.CommandOverride(
                     verb: "start",
                     step: step,
@@ -126,7 +126,7 @@ import Testing
         #expect(scenario.cluster.hosts.map(\.process) == [.down])
         #expect(scenario.monitors.every == .seconds(10) && scenario.monitors.downAfter == 3)
         let watch = try #require(scenario.watch)
-        #expect(watch.askFrom == [.role("sre"), .person("ada")] && watch.askFor == .minutes(7))
+        #expect(watch.entryApprovers == [.role("sre"), .person("ada")] && watch.approvalTimeout == .minutes(7))
         #expect(watch.cooldown == .minutes(4) && watch.concurrentRuns == 3 && watch.panicThreshold == 60)
         #expect(watch.afterwards == .minutes(8))
         #expect(watch.alerts.map(\.kind) == [.alert, .webhook] && watch.alerts.map(\.name) == ["Down", "told"])
@@ -137,7 +137,7 @@ import Testing
     }
 
     @Test func `answers are sorted by time`() throws {
-        let all = try Rehearsing.scenario(text: Self.everything).answers
+        let all = try SimulationFixture.scenario(text: Self.everything).answers
         #expect(
             all.suffix(5).map(\.question) == [
                 .generic(.tls, subject: "main"), .generic(.prometheus, subject: "up"), .generic(.dns, subject: "x"),
@@ -157,7 +157,7 @@ import Testing
     }
 
     @Test func `a count generates node names, and omitted keys have defaults`() throws {
-        let scenario = try Rehearsing.scenario(text: "scenario: small\ncluster: { zookeeper: 2, brokers: 1 }")
+        let scenario = try SimulationFixture.scenario(text: "scenario: small\ncluster: { zookeeper: 2, brokers: 1 }")
         #expect(scenario.cluster.nodeNames == ["zk1", "zk2", "kafka1"])
         #expect(scenario.start == .onTrigger)
         #expect(scenario.until == Scenario.defaultLimit)
@@ -203,7 +203,7 @@ import Testing
     ])
     func `an error is reported at its position`(text: String, code: UInt16) {
         let source = MarkedSource(path: "scenario.yaml", "scenario: wrong\n\(text)\n")
-        let (scenario, diagnostics) = Rehearsing.read(source.file)
+        let (scenario, diagnostics) = SimulationFixture.read(source.file)
         #expect(scenario == nil)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(code)])
         #expect(diagnostics.map(\.span) == [source["❶"]])
@@ -221,7 +221,7 @@ import Testing
                 monitors: { down_after: 0 }
                 """
         )
-        let (scenario, diagnostics) = Rehearsing.read(file)
+        let (scenario, diagnostics) = SimulationFixture.read(file)
         #expect(scenario == nil)
         #expect(diagnostics.map(\.code.number) == [604, 607, 601, 605])
         #expect(diagnostics[2].help == "did you mean 'answer'?")
@@ -240,7 +240,7 @@ import Testing
         """
 
     @Test func `the keys about Kafka are read`() throws {
-        let scenario = try Rehearsing.scenario(text: Self.kafkaKeys)
+        let scenario = try SimulationFixture.scenario(text: Self.kafkaKeys)
         #expect(scenario.cluster.minInSyncReplicas == 2 && scenario.cluster.brokers.map(\.isController) == [true])
         #expect(scenario.cluster.nodeNames == ["kafka1", "controller1", "controller2"])
         #expect(scenario.faults.map(\.kind) == [.isolate, .fillDisk, .failDirectory])
@@ -255,7 +255,7 @@ import Testing
     @Test(arguments: Array(600...618) + [630, 700, 701, 702])
     func `every page's example gives its diagnostic, and its fix gives none`(number: Int) throws {
         let code = Diagnostic.Code(UInt16(number))
-        let url = Rehearsing.repository.appending(path: "docs/diagnostics/\(code).md")
+        let url = SimulationFixture.repository.appending(path: "docs/diagnostics/\(code).md")
         let page = try String(contentsOf: url, encoding: .utf8)
         #expect(page.hasPrefix("# \(code): "))
         #expect(page.contains("\n## What it means\n") && page.contains("\n## The fix\n"))
@@ -263,7 +263,7 @@ import Testing
             $0.components(separatedBy: "```")[0]
         }
         func codes(_ text: String) -> [Diagnostic.Code] {
-            Rehearsing.read(SourceFile(path: "p", text: text)).diagnostics.map(\.code)
+            SimulationFixture.read(SourceFile(path: "p", text: text)).diagnostics.map(\.code)
         }
         // These diagnostics also need a runbook.
         let isShownAlone = ![610, 611, 612, 613, 615, 616, 618, 630].contains(number)

@@ -29,19 +29,22 @@ import Testing
             timeout: 5m
         """
 
-    private static func rehearse(_ parameters: String = "{}") throws -> SimulationResult {
+    private static func simulateRun(_ parameters: String = "{}") throws -> SimulationResult {
         let scenario = "scenario: some\ncluster: { brokers: 4 }\nstart: { at: 0s }\nparameters: \(parameters)"
-        return try Rehearsing.run(Rehearsing.plan(text: self.runbook), in: Rehearsing.scenario(text: scenario))
+        return try SimulationFixture.run(
+            SimulationFixture.plan(text: self.runbook),
+            in: SimulationFixture.scenario(text: scenario)
+        )
     }
 
     @Test func `a parameter may name a node of a selection`() throws {
-        #expect(try Self.rehearse().entry(.notice, "oncall").text.contains("[kafka1, kafka2]"))
-        #expect(try Self.rehearse("{ node: kafka4 }").entry(.notice, "oncall").text.contains("[kafka1, kafka4]"))
+        #expect(try Self.simulateRun().entry(.notice, "oncall").text.contains("[kafka1, kafka2]"))
+        #expect(try Self.simulateRun("{ node: kafka4 }").entry(.notice, "oncall").text.contains("[kafka1, kafka4]"))
     }
 
     @Test(arguments: ["{ node: kafka9 }", "{ node: '' }", "{ node: '${{ parameters.node }}' }"])
     func `an unknown node refuses every step with that target`(parameters: String) throws {
-        let result = try Self.rehearse(parameters)
+        let result = try Self.simulateRun(parameters)
         #expect(result.outcome == .failed)
         #expect(result.commands == [])
         let refused = result.timeline.filter { $0.step == "look" }.map(\.text)
@@ -49,7 +52,7 @@ import Testing
     }
 
     @Test func `a property over several steps expands to each pair`() throws {
-        let plan = try Rehearsing.plan(text: Self.runbook)
+        let plan = try SimulationFixture.plan(text: Self.runbook)
         #expect(
             plan.properties == [
                 .before(first: "look", then: "start"), .before(first: "tell", then: "start"),

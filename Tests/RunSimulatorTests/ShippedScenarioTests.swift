@@ -8,12 +8,12 @@ import Testing
 /// Simulates the shipped runbooks in the shipped scenarios.
 @Suite struct ShippedScenarioTests {
     @Test func `a cascade is recovered on the expected timeline`() throws {
-        let result = try Rehearsing.run(
-            Rehearsing.plan("cascade_failure"),
-            in: Rehearsing.scenario("cascade")
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("cascade_failure"),
+            in: SimulationFixture.scenario("cascade")
         )
         #expect(result.outcome == .succeeded)
-        #expect(result.isWell)
+        #expect(result.isSuccessful)
         func time(_ kind: TimelineEntry.Kind, _ part: String) throws -> Milliseconds {
             try result.entry(kind, part).at.elapsed(since: Instant(milliseconds: 0))
         }
@@ -34,9 +34,9 @@ import Testing
     }
 
     @Test func `members that are down are started one at a time, and brokers are left alone`() throws {
-        let result = try Rehearsing.run(
-            Rehearsing.plan("zookeeper_quorum_loss"),
-            in: Rehearsing.scenario("quorum_down")
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("zookeeper_quorum_loss"),
+            in: SimulationFixture.scenario("quorum_down")
         )
         #expect(result.outcome == .succeeded)
         #expect(
@@ -50,9 +50,9 @@ import Testing
     }
 
     @Test func `a rebuild needs two approvals and starts a member with data before empty ones`() throws {
-        let result = try Rehearsing.run(
-            Rehearsing.plan("zookeeper_quorum_loss"),
-            in: Rehearsing.scenario("quorum_data_lost")
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("zookeeper_quorum_loss"),
+            in: SimulationFixture.scenario("quorum_data_lost")
         )
         #expect(result.outcome == .succeeded)
         #expect(result.harms == [])
@@ -68,13 +68,13 @@ import Testing
                 "kafka1: start kafka", "kafka2: start kafka", "kafka3: start kafka",
             ]
         )
-        #expect(try result.entry(.world, "zk1 is elected leader").text.contains("137 znodes"))
+        #expect(try result.entry(.clusterState, "zk1 is elected leader").text.contains("137 znodes"))
     }
 
     @Test func `nothing is done if one of two required approvers does not respond`() throws {
-        let result = try Rehearsing.run(
-            Rehearsing.plan("zookeeper_quorum_loss"),
-            in: Rehearsing.scenario("quorum_data_lost_nobody_answers")
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("zookeeper_quorum_loss"),
+            in: SimulationFixture.scenario("quorum_data_lost_nobody_answers")
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
@@ -84,9 +84,9 @@ import Testing
     }
 
     @Test func `unreachable members are left alone`() throws {
-        let result = try Rehearsing.run(
-            Rehearsing.plan("zookeeper_quorum_loss"),
-            in: Rehearsing.scenario("quorum_cut")
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("zookeeper_quorum_loss"),
+            in: SimulationFixture.scenario("quorum_cut")
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])

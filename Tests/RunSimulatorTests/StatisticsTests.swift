@@ -42,7 +42,7 @@ import Testing
                 .seconds(50), .seconds(95), .seconds(99), .seconds(100),
             ]
         )
-        #expect(statistics.count == 102 && statistics.wellCount == 100)
+        #expect(statistics.count == 102 && statistics.successCount == 100)
         #expect(statistics.harmCount == 1 && statistics.firstHarmfulSeed == 102)
         #expect(statistics.histogram(bars: 12).reduce(0) { $0 + $1.count } == 100)
     }
@@ -62,13 +62,13 @@ import Testing
 
     @Test func `repeated simulations give the same bytes regardless of dictionary order`() throws {
         func report() throws -> String {
-            let plan = try Rehearsing.plan("zookeeper_quorum_loss")
-            let scenario = try Rehearsing.scenario("quorum_down")
+            let plan = try SimulationFixture.plan("zookeeper_quorum_loss")
+            let scenario = try SimulationFixture.scenario("quorum_down")
             var statistics = SimulationStatistics(scenario: scenario.name, runbook: plan.source)
             for seed in UInt64(1)...10 {
-                statistics.add(try Rehearsing.run(plan, in: scenario, seed: seed))
+                statistics.add(try SimulationFixture.run(plan, in: scenario, seed: seed))
             }
-            #expect(statistics.wellCount == 10)
+            #expect(statistics.successCount == 10)
             return statistics.text + statistics.json.text + SimulationStatistics.comparison(statistics, statistics)
         }
         #expect(try report() == report())
@@ -77,9 +77,9 @@ import Testing
     // The statistics do not depend on the number of cores. The test splits the same simulations into parts of every
     // size and merges them in a different order.
     @Test func `merged partial statistics equal the whole, in any order`() throws {
-        let plan = try Rehearsing.plan("zookeeper_quorum_loss")
-        let scenario = try Rehearsing.scenario("quorum_down")
-        let results = try (UInt64(1)...12).map { try Rehearsing.run(plan, in: scenario, seed: $0) }
+        let plan = try SimulationFixture.plan("zookeeper_quorum_loss")
+        let scenario = try SimulationFixture.scenario("quorum_down")
+        let results = try (UInt64(1)...12).map { try SimulationFixture.run(plan, in: scenario, seed: $0) }
         var whole = SimulationStatistics(scenario: scenario.name, runbook: plan.source)
         for result in results {
             whole.add(result)
@@ -116,11 +116,11 @@ import Testing
     }
 
     @Test func `the same seed always gives the same result`() throws {
-        let plan = try Rehearsing.plan("zookeeper_quorum_loss")
-        let scenario = try Rehearsing.scenario("quorum_down")
-        let first = try Rehearsing.run(plan, in: scenario, seed: 5).json.text
+        let plan = try SimulationFixture.plan("zookeeper_quorum_loss")
+        let scenario = try SimulationFixture.scenario("quorum_down")
+        let first = try SimulationFixture.run(plan, in: scenario, seed: 5).json.text
         for _ in 1...100 {
-            #expect(try Rehearsing.run(plan, in: scenario, seed: 5).json.text == first)
+            #expect(try SimulationFixture.run(plan, in: scenario, seed: 5).json.text == first)
         }
     }
 }

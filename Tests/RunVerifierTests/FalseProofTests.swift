@@ -67,9 +67,9 @@ import Testing
         ("prometheus: { url: 'http://a', query: up }", "r.value * 100.0 > 20.0 && r.value * 100.0 < 30.0"),
     ])
     func `a value is tried on either side of a comparison`(probe: String, comparison: String) throws {
-        let look = "id: first, probe: { targets: '[brokers[0]]', \(probe) }"
+        let visibility = "id: first, probe: { targets: '[brokers[0]]', \(probe) }"
         let gate = "id: ask, \(Self.gate), when: \"!steps.first.results.exists(r, r.answered && \(comparison))\""
-        #expect(try Self.report(look, gate, Self.promote).violated.contains(Self.approved))
+        #expect(try Self.report(visibility, gate, Self.promote).violated.contains(Self.approved))
     }
 
     @Test(arguments: [
@@ -167,16 +167,16 @@ import Testing
             steps: [{ id: both, parallel: { branches: { a: [{ id: fix, \(Self.act("[brokers[0]]")) }], b: \(talk) } } }]
             """
         let report = try Prover(faults: 1).report(on: text)
-        #expect(report.violated == [Property.aPersonIsTold.text])
+        #expect(report.violated == [Property.operatorIsNotified.text])
     }
 
     @Test(arguments: [("/opt/charge", true), ("/opt/other", false)])
-    func `the same script in another step is the same command`(script: String, isBlind: Bool) throws {
+    func `the same script in another step is the same command`(script: String, isConnectivitySuspect: Bool) throws {
         let run = { (script: String) in
             "run: { targets: '[brokers[0]]', script: \(script), effect: changes, repeat: never }"
         }
         let report = try Self.report("id: one, \(run("/opt/charge")), if_in_doubt: two", "id: two, \(run(script))")
-        #expect(report.violated.contains(Property.nothingIsRepeatedBlindly.text) == isBlind)
+        #expect(report.violated.contains(Property.nothingIsRepeatedBlindly.text) == isConnectivitySuspect)
     }
 
     @Test(arguments: [("kafka", false), ("zookeeper", true)])
@@ -277,7 +277,7 @@ import Testing
             "id: each, for_each: { as: a, in: 'steps.look.results[0].addresses' }, steps: [{ id: rest, pause: 1s }]"
         )
         #expect(report.violated == [Property.everyPathEnds.text])
-        #expect(report.boundless?.contains("'each'") == true)
+        #expect(report.unboundedReason?.contains("'each'") == true)
     }
 
     @Test func `a step of a called runbook is not its caller's step of the same name`() throws {

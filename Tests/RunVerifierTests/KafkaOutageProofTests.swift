@@ -89,11 +89,11 @@ import Testing
         if runbook == "broker_disk_full" {
             prover.assumptions.kafka.fullDisk = KafkaAssumptions.FullDisk(probe: "has-room", states: [.dead, .offline])
         }
-        let walked = try prover.verification(of: Self.faulty(runbook)).walkedAgain(
+        let walked = try prover.verification(of: Self.faulty(runbook)).replayedPaths(
             every: 97,
             atMost: Prover.isExhaustive ? .max : 40
         )
-        #expect(walked.ways > 5 && walked.differing.isEmpty, "\(walked.differing.prefix(1))")
+        #expect(walked.alternatives > 5 && walked.differing.isEmpty, "\(walked.differing.prefix(1))")
     }
 }
 

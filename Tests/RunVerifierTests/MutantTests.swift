@@ -243,9 +243,9 @@ import Testing
               - possible: { ends: escalated }
             """
         let text = Prover.runbook(steps, properties: properties)
-        let beginnings: [String: [Assumptions.InitialState]] = ["ensemble": [.up, .lost]]
-        let reduced = try Prover(faults: 1, lies: 1, begin: beginnings).report(on: text)
-        let full = try Prover(faults: 1, lies: 1, begin: beginnings, isReduced: false).report(on: text)
+        let initialStates: [String: [Assumptions.InitialState]] = ["ensemble": [.up, .lost]]
+        let reduced = try Prover(faults: 1, lies: 1, begin: initialStates).report(on: text)
+        let full = try Prover(faults: 1, lies: 1, begin: initialStates, isReduced: false).report(on: text)
         #expect(reduced.violated == full.violated)
         #expect(reduced.exploration.states < full.exploration.states)
         #expect(reduced.exploration.outcomes == full.exploration.outcomes)

@@ -47,8 +47,8 @@ import Testing
             on: Prover.runbook(steps, properties: properties)
         )
         let trace = try #require(report.trace(of: text))
-        #expect(trace.luck.faults == 1)
-        #expect(trace.lines.contains { $0.isBadLuck })
+        #expect(trace.budget.faults == 1)
+        #expect(trace.lines.contains { $0.isInjectedFault })
         #expect(report.areTracesReal)
     }
 
@@ -121,8 +121,8 @@ import Testing
             """
         )
         let prover = Prover()
-        let told = try prover.verification(of: plan)
-        #expect(VerificationReport(told, told.explore()).violated == [])
+        let notified = try prover.verification(of: plan)
+        #expect(VerificationReport(notified, notified.explore()).violated == [])
         guard case .notify(var notice) = plan.regions[0].states[0].action else {
             Issue.record("the first step is no message")
             return

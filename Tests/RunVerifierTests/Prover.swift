@@ -141,7 +141,7 @@ extension VerificationReport {
             guard case .violated(_, let trace?) = item.verdict else {
                 return true
             }
-            return trace.isFaithful && trace.isConfirmed && trace.otherwiseSimulated == nil
+            return trace.isFaithful && trace.isConfirmed && trace.simulatorDifference == nil
                 && trace.lines.count < Trace.lineLimit
         }
     }

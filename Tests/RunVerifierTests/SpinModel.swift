@@ -14,37 +14,37 @@ struct SpinModel {
         var isViolated: Bool
     }
 
-    struct Trouble: Error, CustomStringConvertible {
+    struct SpinFailure: Error, CustomStringConvertible {
         let description: String
     }
 
     let promela: String
 
     func explore() async throws -> Result {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "spin-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
-        try self.promela.write(to: folder.appending(path: "model.pml"), atomically: true, encoding: .utf8)
+        let directory = FileManager.default.temporaryDirectory.appending(path: "spin-\(UUID().uuidString)")
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: directory) }
+        try self.promela.write(to: directory.appending(path: "model.pml"), atomically: true, encoding: .utf8)
         // Without -o2, spin omits variables that are never read.
-        _ = try await Self.run(["spin", "-o2", "-a", "model.pml"], in: folder)
+        _ = try await Self.run(["spin", "-o2", "-a", "model.pml"], in: directory)
         // Explore every state without reduction, and continue after a violation.
         let options = ["-O0", "-w", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"]
-        _ = try await Self.run(["gcc"] + options, in: folder)
-        let text = try await Self.run(["./pan", "-m100000", "-c0"], in: folder)
+        _ = try await Self.run(["gcc"] + options, in: directory)
+        let text = try await Self.run(["./pan", "-m100000", "-c0"], in: directory)
         guard let states = text.firstMatch(of: /([0-9]+) states, stored/).flatMap({ Int($0.1) }),
             let errors = text.firstMatch(of: /errors: ([0-9]+)/).flatMap({ Int($0.1) })
         else {
-            throw Trouble(description: "spin did not say what it found: \(text)")
+            throw SpinFailure(description: "spin did not say what it found: \(text)")
         }
         return Result(states: states, isViolated: errors > 0)
     }
 
-    private static func run(_ words: [String], in folder: URL) async throws -> String {
+    private static func run(_ words: [String], in directory: URL) async throws -> String {
         let process = Process()
         process.executableURL = URL(filePath: "/usr/bin/env")
         process.arguments = words
-        process.currentDirectoryURL = folder
-        let output = folder.appending(path: "output-\(words[0].replacing("/", with: "-"))")
+        process.currentDirectoryURL = directory
+        let output = directory.appending(path: "output-\(words[0].replacing("/", with: "-"))")
         try Data().write(to: output)
         let handle = try FileHandle(forWritingTo: output)
         process.standardOutput = handle
@@ -61,7 +61,7 @@ struct SpinModel {
         try handle.close()
         let text = try String(contentsOf: output, encoding: .utf8)
         guard process.terminationStatus == 0 else {
-            throw Trouble(description: "\(words) ended with \(process.terminationStatus): \(text)")
+            throw SpinFailure(description: "\(words) ended with \(process.terminationStatus): \(text)")
         }
         return text
     }

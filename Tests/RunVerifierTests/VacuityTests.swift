@@ -73,11 +73,11 @@ import Testing
         "probe: { targets: \"[ensemble[0]]\", ssh: { command: [mode] } }",
         "run: { targets: \"[ensemble[0]]\", command: [mode], effect: reads }",
     ])
-    func `a text that the runbook compares with is tried without being assumed`(look: String) throws {
+    func `a text that the runbook compares with is tried without being assumed`(visibility: String) throws {
         let text = Prover.runbook(
             """
               - id: mode
-                \(look)
+                \(visibility)
                 timeout: 10s
               - id: route
                 choose:
@@ -119,16 +119,16 @@ import Testing
 
     @Test func `an order of steps without actions is checked when the second one runs`() throws {
         let ask = "  - { id: ask, approve: { message: Go on?, from: [role:sre], timeout: 5m, on_timeout: refused } }"
-        let look = "  - { id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }"
+        let visibility = "  - { id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }"
         let order = "  - before: { first: look, then: ask }"
         let prover = Prover(begin: ["ensemble": [.up]])
-        let wrong = try prover.report(on: Prover.runbook("\(ask)\n\(look)", properties: order))
+        let wrong = try prover.report(on: Prover.runbook("\(ask)\n\(visibility)", properties: order))
         #expect(wrong.violated == ["'look' before 'ask'"])
         #expect(wrong.areTracesReal)
-        #expect(try prover.report(on: Prover.runbook("\(look)\n\(ask)", properties: order)).violated == [])
+        #expect(try prover.report(on: Prover.runbook("\(visibility)\n\(ask)", properties: order)).violated == [])
         // A skipped step does not violate the order.
         let skipped = ask.replacing("id: ask,", with: "id: ask, when: size(ensemble) > 9,")
-        #expect(try prover.report(on: Prover.runbook("\(skipped)\n\(look)", properties: order)).violated == [])
+        #expect(try prover.report(on: Prover.runbook("\(skipped)\n\(visibility)", properties: order)).violated == [])
     }
 
     @Test func `a channel that no step notifies is reported with the available channels`() throws {
@@ -180,7 +180,7 @@ import Testing
 }
 
 // A counterexample shows where and when each event happens, and starts with no more failures than it needs.
-@Suite struct TraceWordTests {
+@Suite struct CounterexampleTextTests {
     @Test func `steps of a called runbook are reported with its name`() throws {
         let called = """
             runbook: called

@@ -59,7 +59,7 @@ import Testing
         ),
     ])
     func `a measured value may take any value`(probe: String, first: String, second: String, never: String) throws {
-        func ways(_ conditions: [String]) -> String {
+        func alternatives(_ conditions: [String]) -> String {
             conditions.enumerated().map { number, condition in
                 "      - { when: \"steps.look.results.all(r, \(condition))\", next: way\(number) }"
             }.joined(separator: "\n")
@@ -75,7 +75,7 @@ import Testing
                 timeout: 5s
               - id: route
                 choose:
-            \(ways([second, never, first]))
+            \(alternatives([second, never, first]))
                   - { otherwise: give_up }
                   - { if_unknown: give_up }
               - { id: give_up, finish: { outcome: failed } }
@@ -100,13 +100,13 @@ import Testing
               - possible: { ends: failed }
               - after_in_doubt: { step: promote, do: look }
             """
-        let look = """
+        let visibility = """
               - id: look
                 probe: { targets: ensemble, zookeeper: { ask: [srvr] } }
             """
         let head = "autonomy: approve"
         let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(
-            on: Prover.runbook("\(request)\n\(look)", properties: properties, head: head)
+            on: Prover.runbook("\(request)\n\(visibility)", properties: properties, head: head)
         )
         #expect(report.violated.contains("every step that can lose data is approved first"))
         #expect(!report.violated.contains("the run can end as succeeded"))
@@ -191,8 +191,8 @@ import Testing
     // nodes has more states to distinguish.
     @Test func `paths through a rollback replay as they were found`() throws {
         let prover = Prover(faults: 1, crashes: 1, nodes: ["apps": 2], begin: ["apps": [.up]])
-        let walked = try prover.verification(of: Self.undoing()).walkedAgain(every: 3)
-        #expect(walked.ways > 20)
+        let walked = try prover.verification(of: Self.undoing()).replayedPaths(every: 3)
+        #expect(walked.alternatives > 20)
         #expect(walked.differing.first == nil)
     }
 
@@ -236,11 +236,11 @@ import Testing
         }
         #expect(try shown(text).contains("· every step can be reached, except for 'other' (line 8)"))
         #expect(try shown(text, gentle: false).contains("· every step can be reached, except for 'one' (line 7)"))
-        let looked = text.replacing("parameters.gentle", with: "1 < 2")
+        let healthChecked = text.replacing("parameters.gentle", with: "1 < 2")
         // A failure handler may exist for faults that the simulated cluster does not model, but an unreachable probe is
         // not exempt.
-        #expect(try shown(looked).contains("· every step can be reached, except for 'other' (line 8)"))
-        let looking = looked.replacing("other, finish: { outcome: not_needed }", with: "other, pause: 1s")
+        #expect(try shown(healthChecked).contains("· every step can be reached, except for 'other' (line 8)"))
+        let looking = healthChecked.replacing("other, finish: { outcome: not_needed }", with: "other, pause: 1s")
         #expect(try shown(looking).contains("✗ every step can be reached\n    ✗ no path reaches 'other' (line 8)"))
         #expect(
             try shown(looking.replacing("1 < 2", with: "parameters.gentle")).contains("except for 'other' (line 8)")
@@ -283,8 +283,8 @@ import Testing
         prover.assumptions.crashes = 1
         prover.assumptions.stateLimit = Prover.isExhaustive ? 20_000 : 6_000
         let verification = try prover.verification(of: Prover.shipped(runbook))
-        let found = verification.walkedAgain(every: stride, atMost: Prover.isExhaustive ? .max : 60)
-        #expect(found.ways > (Prover.isExhaustive ? 200 : 40))
+        let found = verification.replayedPaths(every: stride, atMost: Prover.isExhaustive ? .max : 60)
+        #expect(found.alternatives > (Prover.isExhaustive ? 200 : 40))
         #expect(found.differing.first == nil)
     }
 
@@ -306,7 +306,7 @@ import Testing
             """
         let report = try Prover(lies: 1, begin: ["ensemble": [.up]]).report(on: Prover.runbook(steps))
         let trace = try #require(report.trace(of: "a run that fails or escalates sends a notification"))
-        #expect(trace.lines.contains { $0.isBadLuck && $0.text == "wrong probe result: zk1 does not respond" })
+        #expect(trace.lines.contains { $0.isInjectedFault && $0.text == "wrong probe result: zk1 does not respond" })
         #expect(report.areTracesReal)
     }
 }

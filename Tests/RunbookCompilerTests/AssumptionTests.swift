@@ -74,7 +74,7 @@ import Testing
 
     @Test func `the page about assumptions shows the error and its fix`() throws {
         let page = try String(
-            contentsOf: DiagnosticPageTests.folder.appending(path: "RB0650.md"),
+            contentsOf: DiagnosticPageTests.directory.appending(path: "RB0650.md"),
             encoding: .utf8
         )
         let examples = page.components(separatedBy: "```yaml\n").dropFirst().map {

@@ -8,7 +8,7 @@ import Testing
 
 /// Tests the diagnostic pages for structural and semantic errors in runbooks.
 @Suite struct DiagnosticPageTests {
-    static let folder = URL(filePath: #filePath).deletingLastPathComponent()
+    static let directory = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "../../docs/diagnostics").standardizedFileURL
 
     /// The codes whose example is not runbook text, or is too long for a page.
@@ -48,7 +48,7 @@ import Testing
     ]
 
     static let codes: [Diagnostic.Code] = {
-        let files = (try? FileManager.default.contentsOfDirectory(atPath: folder.path())) ?? []
+        let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path())) ?? []
         return files.compactMap { Diagnostic.Code(String($0.dropLast(".md".count))) }
             .filter { (100..<500).contains($0.number) }.sorted { $0.number < $1.number }
     }()
@@ -61,7 +61,7 @@ import Testing
     // a whole runbook.
     @Test(arguments: codes)
     func `a page's example gives its diagnostic, and its fix gives none`(code: Diagnostic.Code) throws {
-        let page = try String(contentsOf: Self.folder.appending(path: "\(code).md"), encoding: .utf8)
+        let page = try String(contentsOf: Self.directory.appending(path: "\(code).md"), encoding: .utf8)
         #expect(page.hasPrefix("# \(code): "))
         #expect(page.contains("\n## What it means\n") && page.contains("\n## The fix\n"))
         guard !Self.shownInWords.contains(code.number) else {

@@ -9,10 +9,10 @@ import Testing
 
 /// Tests syntax, name and type errors in expressions, each located within its scalar.
 @Suite struct ExpressionDiagnosticTests {
-    static let look = "  - id: look\n    probe: { targets: ensemble, zookeeper: { ask: [srvr] } }"
+    static let healthCheck = "  - id: look\n    probe: { targets: ensemble, zookeeper: { ask: [srvr] } }"
 
     private func guarded(_ condition: String) -> String {
-        runbook("\(Self.look)\n  - id: rest\n    when: \(condition)\n    pause: 5s")
+        runbook("\(Self.healthCheck)\n  - id: rest\n    when: \(condition)\n    pause: 5s")
     }
 
     @Test func `a syntax error in an expression is reported`() {
@@ -111,7 +111,7 @@ import Testing
             [304],
             in: runbook(
                 """
-                \(Self.look)
+                \(Self.healthCheck)
                   - id: each
                     for_each: { as: node, in: ensemble }
                     steps:
@@ -129,7 +129,7 @@ import Testing
     @Test func `on_failure and finally see the main steps, but not the reverse`() {
         expectProblems(
             [304],
-            in: runbook("\(Self.look)\n    when: steps.❶tell❶.succeeded")
+            in: runbook("\(Self.healthCheck)\n    when: steps.❶tell❶.succeeded")
                 + "on_failure:\n  - id: tell\n    when: steps.look.succeeded\n    pause: 5s\n"
                 + "finally:\n  - id: last\n    when: steps.look.succeeded\n    pause: 5s\n"
         )
@@ -138,7 +138,10 @@ import Testing
     @Test func `the header sees the selections and no steps`() {
         expectProblems(
             [303],
-            in: runbook(Self.look, head: "triggers: [{ condition: ❶steps❶.look.succeeded && size(ensemble) > 1 }]")
+            in: runbook(
+                Self.healthCheck,
+                head: "triggers: [{ condition: ❶steps❶.look.succeeded && size(ensemble) > 1 }]"
+            )
         )
     }
 
@@ -166,7 +169,7 @@ import Testing
         let plan = try plan(
             of: runbook(
                 """
-                \(Self.look)
+                \(Self.healthCheck)
                   - id: keep
                     set:
                       down: ensemble.filter(n, !n.serving)

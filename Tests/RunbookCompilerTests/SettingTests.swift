@@ -62,7 +62,7 @@ import Testing
 
     @Test func `a misspelt setting is corrected`() throws {
         let found = compile(MarkedSource(Self.sound.replacing("settings.most", with: "settings.mots"))).diagnostics
-        #expect(found.contains { $0.slip?.meant == "most" }, "\(found)")
+        #expect(found.contains { $0.typo?.meant == "most" }, "\(found)")
     }
 
     @Test func `an unused setting is reported`() {
@@ -110,7 +110,7 @@ import Testing
             "runbook: mend\nsteps:\n  - id: a\n    when: clusters.mirror.nmae == ''\n    pause: 1s\n"
         )
         let found = compile(source).diagnostics
-        #expect(found.first?.slip?.meant == "name", "\(found)")
+        #expect(found.first?.typo?.meant == "name", "\(found)")
     }
 
     @Test(arguments: ["settings", "clusters"]) func `a selection cannot use the reserved name`(name: String) {

@@ -76,8 +76,8 @@ import Testing
 
     @Test func `a port is a name or a valid number`() {
         for (port, codes) in [("client", []), ("65535", []), ("99999", [106]), ("0", [106])] as [(String, [UInt16])] {
-            let look = "steps: [{ id: look, probe: { targets: nodes, tcp: { port: \(port) } } }]\n"
-            let text = "runbook: mend\ntargets: { nodes: { role: web } }\n\(look)"
+            let healthCheck = "steps: [{ id: look, probe: { targets: nodes, tcp: { port: \(port) } } }]\n"
+            let text = "runbook: mend\ntargets: { nodes: { role: web } }\n\(healthCheck)"
             #expect(compile(MarkedSource(text)).diagnostics.map(\.code.number) == codes, "\(port)")
         }
     }

@@ -105,7 +105,7 @@ import Testing
 
     // MARK: Notifications
 
-    private static func told(_ route: String) -> String {
+    private static func reported(_ route: String) -> String {
         runbook(
             """
               - id: tell
@@ -123,12 +123,12 @@ import Testing
             "if the notification of 'tell' cannot be delivered, 'start_member' does not run",
             help: "remove 'if_failed': a failed delivery is recorded in the journal, and the run continues",
             severity: .warning,
-            in: Self.told("❶if_failed❶: done")
+            in: Self.reported("❶if_failed❶: done")
         )
     }
 
     @Test func `a fallback notification is not reported`() {
-        let text = Self.told("if_failed: tell_others").replacing(
+        let text = Self.reported("if_failed: tell_others").replacing(
             "  - id: start_member",
             with: """
                   - id: tell_others

@@ -34,7 +34,7 @@ func expectProblem(
     )
     let found = shapeProblems(in: source)
     let text = found.map { source.render($0) }.joined(separator: "\n")
-    expected.slip = found.first?.slip
+    expected.typo = found.first?.typo
     #expect(found == [expected], "\(text)", sourceLocation: location)
 }
 

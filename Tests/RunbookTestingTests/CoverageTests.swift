@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test func `every exit of every verb is a transition`() throws {
-        let plan = try Tried.plan(
+        let plan = try TestFixture.plan(
             text: """
                 runbook: every_verb
                 title: every verb
@@ -80,17 +80,17 @@ import Testing
             cannot_be_walked:
               - { step: start_each, on: [skipped, refused], because: it is not so }
             """
-        let report = try Tried.run(tests, of: Tried.firstRunbook())
+        let report = try TestFixture.run(tests, of: TestFixture.firstRunbook())
         let coverage = try #require(report.coverage.first)
         #expect(coverage.transitions.count == 23)
-        #expect(coverage.walked.count + coverage.excused.count + coverage.neverWalked.count == 23)
+        #expect(coverage.walked.count + coverage.exempted.count + coverage.neverWalked.count == 23)
         #expect(
             coverage.walked.map { "\($0.step), \($0.exit.text)" } == [
                 "look, succeeded", "is_any_down, when 2", "may_i, granted", "start_each, succeeded", "start, succeeded",
                 "serves, succeeded", "announce, told", "done, finished",
             ]
         )
-        #expect(coverage.excused.map(\.because) == ["it is not so", "it is not so"])
+        #expect(coverage.exempted.map(\.because) == ["it is not so", "it is not so"])
         #expect(report.refuted == [])
         #expect(report.text().contains("  runbook.yaml:23: may_i, denied → hand_over\n"))
     }
@@ -103,14 +103,14 @@ import Testing
               - { case: all is well, expect: { outcome: not_needed } }
               - { case: wrong, expect: { outcome: failed } }
             """
-        let report = try Tried.run(tests, of: Tried.firstRunbook(), only: "well")
+        let report = try TestFixture.run(tests, of: TestFixture.firstRunbook(), only: "well")
         #expect(report.cases.map(\.name.value) == ["all is well"])
         #expect(report.coverage == [])
         #expect(report.failed == 0)
     }
 
     @Test func `undo steps and repeated visits are covered under their own names`() throws {
-        let plan = try Tried.plan(
+        let plan = try TestFixture.plan(
             text: """
                 runbook: undone
                 title: undone
@@ -131,7 +131,7 @@ import Testing
                 on_failure: { undo: true }
                 """
         )
-        let report = try Tried.run(
+        let report = try TestFixture.run(
             """
             tests: runbook.yaml
             cases:
@@ -166,7 +166,11 @@ import Testing
             """
         )
         var report = TestReport()
-        _ = report.run(try #require(Tried.read(source.file).file), at: source.file.path, of: try Tried.firstRunbook())
+        _ = report.run(
+            try #require(TestFixture.read(source.file).file),
+            at: source.file.path,
+            of: try TestFixture.firstRunbook()
+        )
         #expect(report.refuted.map(\.code.number) == [645])
         #expect(report.refuted.first?.span == source["❶"])
     }

@@ -12,10 +12,10 @@ import Testing
 
 /// Compares the shipped runbooks with unguarded automation in scenarios based on public incidents.
 @Suite struct IncidentTests {
-    private static let folder = "examples/incidents"
+    private static let directory = "examples/incidents"
 
     private static let files: [String] = {
-        let path = Tried.repository.appending(path: folder).path()
+        let path = TestFixture.repository.appending(path: directory).path()
         let files = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
         // Symbolic links are the old names of renamed incidents.
         return files.filter { (try? FileManager.default.destinationOfSymbolicLink(atPath: "\(path)/\($0)")) == nil }
@@ -26,18 +26,18 @@ import Testing
         .map { String($0.dropLast(".scenario.yaml".count)) }.sorted()
 
     private static func incident(_ name: String, seed: UInt64 = 1) throws -> Incident {
-        let path = "\(self.folder)/\(name).scenario.yaml"
-        let document = YAMLDocument.parse(SourceFile(path: path, text: try Tried.text(path)))
+        let path = "\(self.directory)/\(name).scenario.yaml"
+        let document = YAMLDocument.parse(SourceFile(path: path, text: try TestFixture.text(path)))
         let (read, mistakes) = ScenarioReader.read(try #require(document.root))
         #expect(mistakes == [], "\(path)")
         let scenario = try #require(read)
         #expect(scenario.name == name)
         func account(_ path: String, in scenario: Scenario) throws -> Incident.Account {
-            let plan = try Tried.plan(text: Tried.text(path), path: path)
+            let plan = try TestFixture.plan(text: TestFixture.text(path), path: path)
             let (result, _) = Simulation.run(plan, in: scenario, seed: seed, countsToll: true)
             return Incident.Account(runbook: plan.runbook, result: try #require(result), warnings: [])
         }
-        let unguarded = try account("\(self.folder)/\(name).yaml", in: scenario.withoutGuardRails)
+        let unguarded = try account("\(self.directory)/\(name).yaml", in: scenario.withoutGuardRails)
         let guarded = try account("runbooks/\(unguarded.runbook).yaml", in: scenario)
         return Incident(name: name, title: scenario.title ?? "", unguarded: unguarded, guarded: guarded)
     }
@@ -56,13 +56,13 @@ import Testing
             let incident = try Self.incident(name, seed: seed)
             #expect(!incident.title.isEmpty)
             let (theirs, ours) = (
-                try #require(incident.unguarded.result.toll), try #require(incident.guarded.result.toll)
+                try #require(incident.unguarded.result.impact), try #require(incident.guarded.result.impact)
             )
             #expect(incident.guarded.isHarmless, "\(incident.guarded.costs)")
             // Data safety comes first. Brokers that are stopped while the tree is rebuilt are offline for a while,
             // which is no worse than a tree that forks under running brokers.
             if incident.unguarded.isHarmless {
-                #expect(ours.mostOffline <= theirs.mostOffline)
+                #expect(ours.peakOffline <= theirs.peakOffline)
             }
             #expect(ours.leaderless <= theirs.leaderless || !ours.endsLeaderless)
             #expect(
@@ -89,7 +89,7 @@ import Testing
 
     @Test func `the table fits a terminal, lists every incident, and matches the documentation`() throws {
         let table = Incident.table(try Self.names.map { try Self.incident($0) })
-        #expect(try Tried.text("docs/incidents.md").contains(table), "\(table)")
+        #expect(try TestFixture.text("docs/incidents.md").contains(table), "\(table)")
         #expect(table.split(separator: "\n").allSatisfy { $0.count <= 124 }, "\(table)")
         for name in Self.names {
             #expect(table.contains(name.prefix(30)), "\(name)")

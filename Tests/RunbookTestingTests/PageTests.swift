@@ -15,7 +15,7 @@ import Testing
     }
 
     private static func blocks(of path: String) throws -> [Block] {
-        let parts = try Tried.text(path).components(separatedBy: "\n```")
+        let parts = try TestFixture.text(path).components(separatedBy: "\n```")
         return parts.enumerated().filter { $0.offset % 2 == 1 }.map { part in
             let lines = part.element.split(separator: "\n", maxSplits: 1, omittingEmptySubsequences: false)
             return Block(language: String(lines[0]), text: lines.count > 1 ? String(lines[1]) : "")
@@ -24,14 +24,14 @@ import Testing
 
     private static func report(_ text: String) throws -> TestReport {
         let file = SourceFile(path: "examples/my.test.yaml", text: text + "\n")
-        let (tests, mistakes) = Tried.read(file)
+        let (tests, mistakes) = TestFixture.read(file)
         #expect(mistakes == [], "\(DiagnosticRenderer(files: [file]).render(mistakes))")
         let path = "examples/first_runbook.yaml"
         var report = TestReport()
         let found = report.run(
             try #require(tests),
             at: file.path,
-            of: try Tried.plan(text: Tried.text(path), path: path)
+            of: try TestFixture.plan(text: TestFixture.text(path), path: path)
         )
         #expect(found == [])
         return report
@@ -51,13 +51,13 @@ import Testing
         // The unreachable transitions.
         let third = try Self.report(blocks[files[2]].text)
         #expect(third.failed == 0 && third.refuted == [])
-        #expect(try #require(third.coverage.first).excused.count == 1)
+        #expect(try #require(third.coverage.first).exempted.count == 1)
     }
 
     @Test func `the tutorial's case is the shipped one, and so is its report`() throws {
         let blocks = try Self.blocks(of: "docs/tutorial.md")
         let index = try #require(blocks.firstIndex { $0.language == "yaml" && $0.text.hasPrefix("  - case:") })
-        let tests = try Tried.text("examples/first_runbook.test.yaml")
+        let tests = try TestFixture.text("examples/first_runbook.test.yaml")
         for line in blocks[index].text.split(separator: "\n") {
             #expect(tests.contains(line), "\(line)")
         }

@@ -39,7 +39,7 @@ import Testing
         #expect(test.scenario.people.map(\.roles) == [["sre"]])
         // Faults accumulate. Of two command overrides, the more specific comes first.
         #expect(test.scenario.faults.map(\.nodes) == [["zk1"], ["zk2"]])
-        #expect(test.scenario.mishaps.flatMap(\.nodes) == ["zk2", "zk1"])
+        #expect(test.scenario.commandOverrides.flatMap(\.nodes) == ["zk2", "zk1"])
         #expect(test.seeds == 7...9)
     }
 
@@ -104,7 +104,7 @@ import Testing
         )
         #expect(expectation.endsAfter?.value == .minutes(1) && expectation.endsWithin?.value == .minutes(2))
         #expect(expectation.harm?.value == true)
-        #expect(file.excuses.map { $0.exits.map(\.value) } == [["failed", "refused"]])
+        #expect(file.exemptions.map { $0.exits.map(\.value) } == [["failed", "refused"]])
     }
 
     // An error is reported once at its location, whether it is in a case or in the shared setup.
@@ -115,7 +115,7 @@ import Testing
     ])
     func `the file's structure is validated`(text: String, code: UInt16) throws {
         let source = MarkedSource(path: "x.test.yaml", text + "\n")
-        let (file, diagnostics) = Tried.read(source.file)
+        let (file, diagnostics) = TestFixture.read(source.file)
         #expect(file == nil)
         #expect(diagnostics.contains { $0.code == Diagnostic.Code(code) })
     }
@@ -140,7 +140,7 @@ import Testing
             path: "x.test.yaml",
             "tests: a.yaml\ngiven: { cluster: { brokers: 2 } }\ncases:\n  - case: wrong\n    \(text)\n"
         )
-        let (file, diagnostics) = Tried.read(source.file)
+        let (file, diagnostics) = TestFixture.read(source.file)
         #expect(file == nil)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(code)], "\(diagnostics.map(\.message))")
         #expect(diagnostics.map(\.span) == [source["❶"]])
@@ -157,7 +157,7 @@ import Testing
               - { case: b, expect: { outcome: failed } }
             """
         )
-        let (_, diagnostics) = Tried.read(source.file)
+        let (_, diagnostics) = TestFixture.read(source.file)
         #expect(diagnostics.map(\.code.number) == [600])
         #expect(diagnostics.map(\.span) == [source["❶"]])
     }
@@ -180,8 +180,8 @@ import Testing
               - { step: may_i, on: [denied, ❺refused❺], because: never }
             """
         )
-        let file = try #require(Tried.read(source.file).file)
-        let diagnostics = file.problems(against: try Tried.firstRunbook())
+        let file = try #require(TestFixture.read(source.file).file)
+        let diagnostics = file.problems(against: try TestFixture.firstRunbook())
         #expect(diagnostics.map(\.code.number) == [641, 641, 641, 641, 644])
         #expect(diagnostics.map(\.span) == ["❶", "❷", "❸", "❹", "❺"].map { source[$0] })
         #expect(diagnostics[0].help == "did you mean 'not_needed'?")
@@ -198,8 +198,8 @@ import Testing
             tests: a.yaml
             cases: [{ case: a, cluster: { zookeeper: 3 }, start: { at: 0s }, expect: { avoids: ["\(name)"] } }]
             """
-        let file = try #require(Tried.read(SourceFile(path: "x.test.yaml", text: text)).file)
-        #expect(file.problems(against: try Tried.firstRunbook()).isEmpty == isKnown)
+        let file = try #require(TestFixture.read(SourceFile(path: "x.test.yaml", text: text)).file)
+        #expect(file.problems(against: try TestFixture.firstRunbook()).isEmpty == isKnown)
     }
 
     // One check reports everything. Fixing an unknown node must not then reveal an unknown step.
@@ -222,7 +222,7 @@ import Testing
         )
         let document = YAMLDocument.parse(source.file)
         let (draft, mistakes) = TestFileReader.draft(try #require(document.root))
-        let found = try #require(draft).mistakes(against: try Tried.firstRunbook())
+        let found = try #require(draft).mistakes(against: try TestFixture.firstRunbook())
         let all = (mistakes + found).inSourceOrder()
         #expect(all.map(\.code.number) == [613, 641, 642, 607, 641, 641])
         #expect(all.map(\.span) == ["❶", "❷", "❸", "❹", "❺", "❻"].map { source[$0] })
@@ -241,7 +241,7 @@ import Testing
             \(rows)
             \(cases.joined(separator: "\n"))
             """
-        let (file, diagnostics) = Tried.read(SourceFile(path: "x.test.yaml", text: text))
+        let (file, diagnostics) = TestFixture.read(SourceFile(path: "x.test.yaml", text: text))
         #expect(file == nil)
         #expect(diagnostics.map(\.code.number).contains(647))
     }
@@ -250,14 +250,14 @@ import Testing
     @Test(arguments: 640...647)
     func `every page's example gives its diagnostic, and its fix gives none`(number: Int) throws {
         let code = Diagnostic.Code(UInt16(number))
-        let page = try Tried.text("docs/diagnostics/\(code).md")
+        let page = try TestFixture.text("docs/diagnostics/\(code).md")
         #expect(page.hasPrefix("# \(code): "))
         let examples = page.components(separatedBy: "```yaml\n").dropFirst().map {
             $0.components(separatedBy: "```")[0]
         }
-        let plan = try Tried.firstRunbook()
+        let plan = try TestFixture.firstRunbook()
         func codes(_ text: String) throws -> [Diagnostic.Code] {
-            let (file, mistakes) = Tried.read(SourceFile(path: "p", text: text))
+            let (file, mistakes) = TestFixture.read(SourceFile(path: "p", text: text))
             guard let file else {
                 return mistakes.map(\.code)
             }
@@ -280,7 +280,7 @@ import Testing
 
     private static func file(_ text: String) throws -> TestFile {
         let source = SourceFile(path: "x.test.yaml", text: text)
-        let (file, diagnostics) = Tried.read(source)
+        let (file, diagnostics) = TestFixture.read(source)
         #expect(diagnostics == [], "\(DiagnosticRenderer(files: [source]).render(diagnostics))")
         return try #require(file)
     }

@@ -24,7 +24,7 @@ import Testing
         """
 
     @Test func `a case that fails shows what was expected beside what happened`() throws {
-        let report = try Tried.run(Self.tests, of: Tried.firstRunbook())
+        let report = try TestFixture.run(Self.tests, of: TestFixture.firstRunbook())
         let text = report.text().split(separator: "\n", omittingEmptySubsequences: false).prefix(19).joined(
             separator: "\n"
         )
@@ -55,7 +55,7 @@ import Testing
     }
 
     @Test func `the JUnit report is well-formed and has the same results`() throws {
-        let report = try Tried.run(Self.tests, of: Tried.firstRunbook())
+        let report = try TestFixture.run(Self.tests, of: TestFixture.firstRunbook())
         final class Reader: NSObject, XMLParserDelegate {
             var elements: [String: Int] = [:]
             var names: [String] = []
@@ -86,7 +86,7 @@ import Testing
     }
 
     @Test func `the JSON report has cases, comparison and coverage`() throws {
-        let report = try Tried.run(Self.tests, of: Tried.firstRunbook())
+        let report = try TestFixture.run(Self.tests, of: TestFixture.firstRunbook())
         let json = try JSON(parsing: Array(report.json.prettyText.utf8))
         #expect(json["passed"] == .int(1) && json["failed"] == .int(1) && json["never_walked"] == .int(16))
         let cases = try #require(json["files"]?[0]?["cases"]?.arrayValue)

@@ -10,10 +10,10 @@ import Testing
 /// Runs the shipped tests, both on the shipped runbooks and on runbooks with a planted mistake.
 @Suite struct ShippedTests {
     @Test func `every shipped runbook has tests`() throws {
-        #expect(try Tried.shipped().count >= 7)
+        #expect(try TestFixture.shipped().count >= 7)
     }
 
-    @Test(arguments: try Tried.shipped())
+    @Test(arguments: try TestFixture.shipped())
     func `every case passes, and every transition is covered or exempt`(path: String) throws {
         let (report, diagnostics) = try Self.run(path)
         #expect(diagnostics == [])
@@ -83,22 +83,22 @@ import Testing
         ),
     ])
     func `a planted bug makes a case fail`(mutant: Mutant) throws {
-        let text = try Tried.text("runbooks/\(mutant.runbook).yaml")
+        let text = try TestFixture.text("runbooks/\(mutant.runbook).yaml")
         try #require(text.contains(mutant.original))
-        let plan = try Tried.plan(text: text.replacing(mutant.original, with: mutant.planted, maxReplacements: 1))
-        let tests = SourceFile(path: "x.test.yaml", text: try Tried.text("runbooks/\(mutant.runbook).test.yaml"))
+        let plan = try TestFixture.plan(text: text.replacing(mutant.original, with: mutant.planted, maxReplacements: 1))
+        let tests = SourceFile(path: "x.test.yaml", text: try TestFixture.text("runbooks/\(mutant.runbook).test.yaml"))
         var report = TestReport()
-        _ = report.run(try #require(Tried.read(tests).file), at: tests.path, of: plan)
+        _ = report.run(try #require(TestFixture.read(tests).file), at: tests.path, of: plan)
         #expect(report.failed > 0)
     }
 
     private static func run(_ path: String) throws -> (TestReport, [Diagnostic]) {
-        let (tests, mistakes) = Tried.read(SourceFile(path: path, text: try Tried.text(path)))
+        let (tests, mistakes) = TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path)))
         let file = try #require(tests, "\(mistakes)")
-        let folder = path.prefix(while: { $0 != "/" })
-        let runbook = "\(folder)/\(file.runbook.value)"
+        let directory = path.prefix(while: { $0 != "/" })
+        let runbook = "\(directory)/\(file.runbook.value)"
         var report = TestReport()
-        let found = report.run(file, at: path, of: try Tried.plan(text: Tried.text(runbook), path: runbook))
+        let found = report.run(file, at: path, of: try TestFixture.plan(text: TestFixture.text(runbook), path: runbook))
         return (report, mistakes + found)
     }
 }

@@ -12,11 +12,11 @@ import Testing
 
     // Each of this module's diagnostic pages has an example that causes its diagnostic, and a fix that causes none.
     @Test func `every page's example gives its diagnostic, and its fix gives none`() throws {
-        let folder = URL(filePath: #filePath).deletingLastPathComponent()
+        let directory = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "../../docs/diagnostics").standardizedFileURL
         for number in Array(UInt16(1)...33) + [40] {
             let code = Diagnostic.Code(number)
-            let page = try String(contentsOf: folder.appending(path: "\(code).md"), encoding: .utf8)
+            let page = try String(contentsOf: directory.appending(path: "\(code).md"), encoding: .utf8)
             #expect(page.hasPrefix("# \(code): "))
             #expect(page.contains("\n## What it means\n") && page.contains("\n## The fix\n"))
             let examples = page.components(separatedBy: "```yaml\n").dropFirst().map {

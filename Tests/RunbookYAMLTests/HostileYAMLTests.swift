@@ -9,14 +9,14 @@ import Testing
 // Without limits, each of these inputs took seconds to minutes. The time bounds are generous, for a debug build under
 // load.
 @Suite struct HostileYAMLTests {
-    static let patience = Duration.seconds(60)
+    static let timeLimit = Duration.seconds(60)
 
     static func codes(of text: String, limits: YAMLLimits = YAMLLimits()) -> [UInt16] {
         var document: YAMLDocument?
         let time = ContinuousClock().measure {
             document = YAMLDocument.parse(path: "h", bytes: Array(text.utf8), limits: limits)
         }
-        #expect(time < Self.patience)
+        #expect(time < Self.timeLimit)
         return document?.diagnostics.map(\.code.number) ?? []
     }
 

@@ -18,7 +18,7 @@ import Testing
         let rows = [("a", 1), ("a", 2), ("b", 3), ("a", 4)].map { runbook, at in
             AlertRow(runbook: runbook, subject: "s", began: "\(at)", at: Int64(at), body: "{}")
         }
-        let numbers = try await store.takeAlerts(rows).compactMap { $0 }
+        let numbers = try await store.acceptAlerts(rows).compactMap { $0 }
         try await store.answerAlerts(Array(numbers.prefix(3)), "seen")
         #expect(try await store.answeredAlerts(of: "a", since: 0).map(\.row.at) == [2, 1])
         #expect(try await store.answeredAlerts(of: "a", since: 2).map(\.number) == [numbers[1]])
@@ -28,11 +28,11 @@ import Testing
     @Test func `alerts are deduplicated, also across a restart`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
-        let first = try await store.takeAlerts([Self.row("a"), Self.row("b"), Self.row("a")])
+        let first = try await store.acceptAlerts([Self.row("a"), Self.row("b"), Self.row("a")])
         #expect(first == [1, 2, nil])
         await store.close()
         let again = try place.open()
-        let second = try await again.takeAlerts([
+        let second = try await again.acceptAlerts([
             Self.row("a"), Self.row("a", runbook: "tell"), Self.row("a", began: "2"),
         ])
         #expect(second.map { $0 == nil } == [true, false, false])
@@ -46,7 +46,7 @@ import Testing
         func take(_ subject: String, runbook: String = "drain", from sender: String = "deploy") async throws -> Bool {
             var row = Self.row(subject, runbook: runbook, began: "key:7")
             row.delivery = sender
-            return try await store.takeAlerts([row])[0] != nil
+            return try await store.acceptAlerts([row])[0] != nil
         }
         #expect(try await take("a"))
         #expect(try await !take("a"))
@@ -62,7 +62,7 @@ import Testing
     @Test func `creating a run answers its alert`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
-        let number = try #require(try await store.takeAlerts([Self.row("a")])[0])
+        let number = try #require(try await store.acceptAlerts([Self.row("a")])[0])
         try await store.createRun(.sample("r-1"), answering: number)
         #expect(try await store.waitingAlerts().isEmpty)
         #expect(try await store.alertsOfRuns().mapValues(\.subject) == ["r-1": "a"])
@@ -110,9 +110,9 @@ import Testing
         in store: SQLiteStore,
         answeringWith run: String
     ) async -> (isTaken: Bool, isDurable: Bool) {
-        let (numbers, news) = AsyncStream<Int64?>.makeStream()
+        let (numbers, update) = AsyncStream<Int64?>.makeStream()
         async let isDurable = self.create(run, in: store, answering: numbers)
-        let taken = try? await store.takeAlerts([self.row(subject)]) { news.yield($0[0]) }
+        let taken = try? await store.acceptAlerts([self.row(subject)]) { update.yield($0[0]) }
         return (taken != nil, await isDurable)
     }
 
@@ -133,7 +133,7 @@ import Testing
         var faults = StoreFaults()
         faults.answerMilliseconds = 600_000
         let store = try place.open(faults: faults)
-        let numbers = try await store.takeAlerts([Self.row("a"), Self.row("b")]) { numbers in
+        let numbers = try await store.acceptAlerts([Self.row("a"), Self.row("b")]) { numbers in
             Task { store.leaveUnanswered(numbers.compactMap { $0 }) }
         }
         #expect(try await store.waitingAlerts().map(\.number) == numbers)
@@ -148,9 +148,9 @@ import Testing
         var faults = StoreFaults()
         faults.answerMilliseconds = 600_000
         let store = try place.open(faults: faults)
-        let (later, news) = AsyncStream<[Int64?]>.makeStream()
-        let first = try await store.takeAlerts([Self.row("a")]) { numbers in
-            Task.immediate { _ = try await store.takeAlerts([Self.row("b")]) { news.yield($0) } }
+        let (later, update) = AsyncStream<[Int64?]>.makeStream()
+        let first = try await store.acceptAlerts([Self.row("a")]) { numbers in
+            Task.immediate { _ = try await store.acceptAlerts([Self.row("b")]) { update.yield($0) } }
             store.leaveUnanswered(numbers.compactMap { $0 })
         }
         #expect(try await store.waitingAlerts().map(\.number) == first)
@@ -164,7 +164,7 @@ import Testing
     @Test func `a duplicate run id leaves the alert unanswered`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
-        let number = try #require(try await store.takeAlerts([Self.row("a")])[0])
+        let number = try #require(try await store.acceptAlerts([Self.row("a")])[0])
         try await store.createRun(.sample("r-1"))
         await #expect(throws: StoreError.self) { try await store.createRun(.sample("r-1"), answering: number) }
         #expect(try await store.waitingAlerts().map(\.number) == [number])
@@ -174,16 +174,16 @@ import Testing
     @Test func `resolved and answered alerts stop waiting, and are eventually pruned`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
-        let numbers = try await store.takeAlerts([Self.row("a"), Self.row("b"), Self.row("c")]).compactMap { $0 }
+        let numbers = try await store.acceptAlerts([Self.row("a"), Self.row("b"), Self.row("c")]).compactMap { $0 }
         try await store.answerAlerts([numbers[0]], "refused")
         try await store.resolveAlerts(
             [AlertEnd(subject: "b") { _ in true }, AlertEnd(subject: "c") { _ in false }],
             "over"
         )
         #expect(try await store.waitingAlerts().map(\.row.subject) == ["c"])
-        try await store.forgetAlerts(before: 2_000)
+        try await store.pruneAlerts(before: 2_000)
         // A pending alert is never pruned. An answered one counts as new again.
-        #expect(try await store.takeAlerts([Self.row("a"), Self.row("c")]).map { $0 == nil } == [false, true])
+        #expect(try await store.acceptAlerts([Self.row("a"), Self.row("c")]).map { $0 == nil } == [false, true])
         await store.close()
     }
 }

@@ -136,16 +136,16 @@ import Testing
             try await setUp.createRun(.sample("run-\(number)"))
         }
         await setUp.close()
-        let folder = place.folder
-        await #expect(processExitsWith: .signal(SIGKILL)) { [folder = folder as String, milliseconds] in
-            let store = try SQLiteStore.open(folder: folder, mode: .engine)
+        let directory = place.directory
+        await #expect(processExitsWith: .signal(SIGKILL)) { [directory = directory as String, milliseconds] in
+            let store = try SQLiteStore.open(directory: directory, mode: .engine)
             Thread.detachNewThread {
                 usleep(UInt32(milliseconds) * 1_000)
                 kill(getpid(), SIGKILL)
             }
             await withTaskGroup(of: Void.self) { group in
                 for number in 1...4 {
-                    group.addTask { await Self.appendForever("run-\(number)", to: store, in: folder) }
+                    group.addTask { await Self.appendForever("run-\(number)", to: store, in: directory) }
                 }
             }
         }
@@ -153,15 +153,15 @@ import Testing
         #expect(store.term == 3)
         for number in 1...4 {
             let run = "run-\(number)"
-            let notes = FileManager.default.contents(atPath: "\(folder)/\(run).acknowledged") ?? Data()
+            let notes = FileManager.default.contents(atPath: "\(directory)/\(run).acknowledged") ?? Data()
             let records = try await store.records(of: run)
             // At most the in-flight batch is present without its note.
             #expect((notes.count * 2...notes.count * 2 + 2).contains(records.count))
         }
     }
 
-    private static func appendForever(_ run: String, to store: SQLiteStore, in folder: String) async {
-        let notes = open("\(folder)/\(run).acknowledged", O_WRONLY | O_CREAT | O_APPEND, 0o600)
+    private static func appendForever(_ run: String, to store: SQLiteStore, in directory: String) async {
+        let notes = open("\(directory)/\(run).acknowledged", O_WRONLY | O_CREAT | O_APPEND, 0o600)
         var sequence: Int64 = 0
         while true {
             guard (try? await store.append([.sample(run, sequence + 1), .sample(run, sequence + 2)])) != nil else {

@@ -21,9 +21,9 @@ import Testing
         func mode(_ path: String) throws -> Int? {
             try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int
         }
-        #expect(try mode(place.folder) == 0o700)
+        #expect(try mode(place.directory) == 0o700)
         for name in ["selfheal.db", "selfheal.db-wal", "selfheal.db-shm", "engine.lock"] {
-            #expect(try mode("\(place.folder)/\(name)") == 0o600, "\(name)")
+            #expect(try mode("\(place.directory)/\(name)") == 0o600, "\(name)")
         }
         await store.close()
     }
@@ -45,7 +45,7 @@ import Testing
         let descriptors = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").compactMap { Int32($0) }
         let lock = descriptors.first { number in
             let path = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\(number)")
-            return path == "\(place.folder)/engine.lock"
+            return path == "\(place.directory)/engine.lock"
         }
         let copy = dup(try #require(lock))
         defer { close(copy) }
@@ -145,9 +145,9 @@ import Testing
         let place = TemporaryStore()
         let missing = #expect(throws: StoreError.self) { try place.open(.readOnly) }
         #expect(missing?.code == .noStore)
-        #expect(FileManager.default.fileExists(atPath: place.folder) == false)
+        #expect(FileManager.default.fileExists(atPath: place.directory) == false)
         try FileManager.default.createDirectory(
-            atPath: place.folder,
+            atPath: place.directory,
             withIntermediateDirectories: false,
             attributes: [.posixPermissions: 0o700]
         )
@@ -169,13 +169,13 @@ import Testing
 
     @Test func `a file that is not a Selfheal store is refused`() throws {
         let text = TemporaryStore()
-        try Self.makeFolder(text)
+        try Self.makeDirectory(text)
         try Data("this is not a database, and long enough to show it".utf8).write(
             to: URL(fileURLWithPath: text.database)
         )
         #expect(throws: StoreError.self) { try text.open() }
         let other = TemporaryStore()
-        try Self.makeFolder(other)
+        try Self.makeDirectory(other)
         try RawSQLite.execute("CREATE TABLE photo (name TEXT)", at: other.database)
         let error = #expect(throws: StoreError.self) { try other.open() }
         #expect(error?.code == .foreignFile)
@@ -184,35 +184,35 @@ import Testing
     @Test func `a symlinked or shared-writable directory is refused with the fix`() throws {
         let place = TemporaryStore()
         _ = try place.open()
-        let link = place.folder + "-link"
-        try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: place.folder)
+        let link = place.directory + "-link"
+        try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: place.directory)
         defer { try? FileManager.default.removeItem(atPath: link) }
         for mode in [SQLiteStore.Mode.engine, .readOnly] {
             for name in [link, link + "/"] {
-                let error = #expect(throws: StoreError.self) { try SQLiteStore.open(folder: name, mode: mode) }
-                #expect(error?.code == .unsafeFolder)
+                let error = #expect(throws: StoreError.self) { try SQLiteStore.open(directory: name, mode: mode) }
+                #expect(error?.code == .unsafeDirectory)
             }
         }
-        try FileManager.default.setAttributes([.posixPermissions: 0o770], ofItemAtPath: place.folder)
+        try FileManager.default.setAttributes([.posixPermissions: 0o770], ofItemAtPath: place.directory)
         let error = #expect(throws: StoreError.self) { try place.open() }
-        #expect(error?.code == .unsafeFolder)
-        #expect(error?.message.contains("chmod 700 '\(place.folder)'") == true)
+        #expect(error?.code == .unsafeDirectory)
+        #expect(error?.message.contains("chmod 700 '\(place.directory)'") == true)
     }
 
     @Test func `a directory that cannot be created is named`() throws {
         let place = TemporaryStore()
         let error = #expect(throws: StoreError.self) {
-            try SQLiteStore.open(folder: "\(place.folder)/missing/store", mode: .engine)
+            try SQLiteStore.open(directory: "\(place.directory)/missing/store", mode: .engine)
         }
         #expect(error?.code == .cannotOpen)
-        #expect(error?.message.contains("\(place.folder)/missing/store") == true)
-        let file = #expect(throws: StoreError.self) { try SQLiteStore.open(folder: "/dev/null", mode: .engine) }
-        #expect(file?.code == .unsafeFolder)
+        #expect(error?.message.contains("\(place.directory)/missing/store") == true)
+        let file = #expect(throws: StoreError.self) { try SQLiteStore.open(directory: "/dev/null", mode: .engine) }
+        #expect(file?.code == .unsafeDirectory)
     }
 
-    private static func makeFolder(_ place: TemporaryStore) throws {
+    private static func makeDirectory(_ place: TemporaryStore) throws {
         try FileManager.default.createDirectory(
-            atPath: place.folder,
+            atPath: place.directory,
             withIntermediateDirectories: false,
             attributes: [.posixPermissions: 0o700]
         )

@@ -7,20 +7,20 @@ import SQLiteStorage
 
 /// A directory for one test's store, removed on deinitialization.
 final class TemporaryStore: Sendable {
-    let folder: String
+    let directory: String
 
     init() {
-        self.folder = NSTemporaryDirectory() + "selfheal-store-\(UUID().uuidString)"
+        self.directory = NSTemporaryDirectory() + "selfheal-store-\(UUID().uuidString)"
     }
 
     deinit {
-        try? FileManager.default.removeItem(atPath: self.folder)
+        try? FileManager.default.removeItem(atPath: self.directory)
     }
 
-    var database: String { "\(self.folder)/selfheal.db" }
+    var database: String { "\(self.directory)/selfheal.db" }
 
     func open(_ mode: SQLiteStore.Mode = .engine, faults: StoreFaults = StoreFaults()) throws -> SQLiteStore {
-        try SQLiteStore.open(folder: self.folder, mode: mode, faults: faults)
+        try SQLiteStore.open(directory: self.directory, mode: mode, faults: faults)
     }
 
     /// Changes bytes in the closed database file, bypassing the store.

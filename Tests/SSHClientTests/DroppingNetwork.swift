@@ -24,7 +24,7 @@ struct DroppingNetwork {
     }
 
     /// Whether this process can create such a namespace.
-    static var isToBeHad: Bool {
+    static var isAvailable: Bool {
         let trial = """
             PATH=$PATH:/usr/sbin:/sbin
             ip link set lo up && nft 'add table inet test; add chain inet test swallow { type filter hook input priority 0; }'

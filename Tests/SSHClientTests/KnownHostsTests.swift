@@ -43,10 +43,10 @@ import Testing
     }
 
     @Test func `ssh-keygen's hashed names are found, and others are not`() throws {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-known-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
-        let file = folder.appending(path: "known_hosts")
+        let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-known-\(UUID().uuidString)")
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: directory) }
+        let file = directory.appending(path: "known_hosts")
         try "zk1.example.com \(Self.key)\n[zk2]:2222 \(Self.other)\n".write(to: file, atomically: true, encoding: .utf8)
         try TestServer.run("/usr/bin/ssh-keygen", ["-q", "-H", "-f", file.path])
         let text = try String(contentsOf: file, encoding: .utf8)
@@ -145,7 +145,7 @@ import Testing
     @Test func `a missing, damaged or world-writable file, or a directory, is refused`() async throws {
         let (server, host, file) = try self.server { ["127.0.0.1 \(try $0.hostKey())"] }
         var broken = host
-        for path in [server.file("missing").path, server.folder.path] {
+        for path in [server.file("missing").path, server.directory.path] {
             broken.knownHosts = path
             #expect(try await self.refusal(by: broken, server).code == .knownHostsUnusable)
         }

@@ -11,8 +11,8 @@ final class TestAgent: @unchecked Sendable {
     let socket: String
     private let process: pid_t
 
-    init(in folder: URL) throws {
-        self.socket = folder.appending(path: "agent").path
+    init(in directory: URL) throws {
+        self.socket = directory.appending(path: "agent").path
         self.process = try startProgram("/usr/bin/ssh-agent", ["-D", "-a", self.socket])
         // The socket file exists shortly before the agent listens. Once it does, 'ssh-add -l' exits with 1, meaning no
         // keys.
@@ -62,7 +62,7 @@ final class TestAgent: @unchecked Sendable {
     @Test(arguments: ["ed25519", "ecdsa", "rsa"])
     func `an agent authenticates with only the named key`(type: String) async throws {
         let server = try TestServer()
-        let agent = try TestAgent(in: server.folder)
+        let agent = try TestAgent(in: server.directory)
         try server.makeKey("stranger", type: "ed25519")
         try server.makeKey("mine", type: type)
         try server.authorize("mine")
@@ -80,7 +80,7 @@ final class TestAgent: @unchecked Sendable {
 
     @Test func `a key that the agent does not have is named`() async throws {
         let server = try TestServer()
-        let agent = try TestAgent(in: server.folder)
+        let agent = try TestAgent(in: server.directory)
         var host = try server.host()
         host.identity = .agent(socket: agent.socket, publicKey: try server.publicKey("user"))
         let error = try await self.refusal(by: host)
@@ -101,7 +101,7 @@ final class TestAgent: @unchecked Sendable {
 
     @Test func `a key that the host does not know is refused with the agent, too`() async throws {
         let server = try TestServer()
-        let agent = try TestAgent(in: server.folder)
+        let agent = try TestAgent(in: server.directory)
         try server.makeKey("stranger", type: "ed25519")
         try agent.add(server.file("stranger").path)
         var host = try server.host()
@@ -112,7 +112,7 @@ final class TestAgent: @unchecked Sendable {
 
     @Test func `an agent that hangs delays no other host`() async throws {
         let server = try TestServer()
-        let agent = try TestAgent(in: server.folder)
+        let agent = try TestAgent(in: server.directory)
         try agent.add(server.file("user").path)
         var slow = try server.host()
         slow.name = "slow"

@@ -63,7 +63,7 @@ extension TestServer {
         var host = try server.host(key: "mine")
         #expect(try await self.failure(host) == nil)
 
-        let agent = try TestAgent(in: server.folder)
+        let agent = try TestAgent(in: server.directory)
         try agent.add(server.file("mine").path)
         let line = try String(contentsOf: server.file("mine-cert.pub"), encoding: .utf8)
         #expect(try SSHPublicKey(keyOrCertificate: line) == server.publicKey("mine"))
@@ -80,7 +80,7 @@ extension TestServer {
         #expect(try await self.failure(host)?.message.contains("mine-cert.pub' expired") == true)
         try server.authorize("mine")
         #expect(try await self.failure(host) == nil)
-        let agent = try TestAgent(in: server.folder)
+        let agent = try TestAgent(in: server.directory)
         try agent.add(server.file("mine").path)
         host.identity = .agent(socket: agent.socket, publicKey: try server.publicKey("mine"))
         #expect(try await self.failure(host) == nil)
@@ -111,8 +111,8 @@ extension TestServer {
                 try await self.failure(server.host(knownBy: [trust, "@revoked * \(line)"]))?.code == .revokedHostKey
             )
         }
-        let stranger = try server.host(knownBy: ["@cert-authority * \(server.publicKey("user"))"])
-        #expect(try await self.failure(stranger)?.message.contains("does not list as @cert-authority") == true)
+        let unexpected = try server.host(knownBy: ["@cert-authority * \(server.publicKey("user"))"])
+        #expect(try await self.failure(unexpected)?.message.contains("does not list as @cert-authority") == true)
         #expect(try !server.log().contains("Accepted publickey"))
     }
 

@@ -175,7 +175,7 @@ import Testing
     }
 
     @Test func `shutdown ends running commands and refuses new ones`() async throws {
-        let watch = OutputWatch()
+        let watch = OutputWaiter()
         async let running = sshError { () throws(SSHError) in
             try await self.client.run("echo; sleep 600", on: self.host, timeout: .seconds(60), onOutput: watch.handler)
         }

@@ -8,10 +8,10 @@ import Testing
 /// Tests a network that drops packets, so that a peer disappears silently and nothing is acknowledged.
 ///
 /// Each test is a process in its own network namespace, with an sshd and a packet filter. If namespaces cannot be
-/// created, the tests are reported as skipped, and `SSHLifeTests` covers the same behaviour with a frozen sshd.
+/// created, the tests are reported as skipped, and `SSHLivenessTests` covers the same behaviour with a frozen sshd.
 @Suite(
     .enabled("a network of its own needs root, and the programs unshare, nsenter, ip and nft") {
-        DroppingNetwork.isToBeHad
+        DroppingNetwork.isAvailable
     }
 )
 struct SSHDroppedPacketsTests {
@@ -29,7 +29,7 @@ struct SSHDroppedPacketsTests {
             // The client's thread is created here, and therefore in this namespace.
             let client = try SSHClient(configuration)
             let host = try server.host()
-            let watch = OutputWatch()
+            let watch = OutputWaiter()
             async let error = sshError { () throws(SSHError) in
                 try await client.run(
                     "echo here; exec sleep 600",

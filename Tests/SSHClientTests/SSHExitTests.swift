@@ -13,17 +13,18 @@ import Testing
     @Test(arguments: 1...6)
     func `a process that exits with open connections does not crash`(round: Int) async throws {
         let server = try TestServer()
-        let folder = server.folder.path
+        let directory = server.directory.path
         let port = server.port
-        await #expect(processExitsWith: .exitCode(7)) { [folder = folder as String, port = port as UInt16, round] in
-            let pin = try String(contentsOfFile: "\(folder)/host_ed25519.pub", encoding: .utf8)
+        await #expect(processExitsWith: .exitCode(7)) {
+            [directory = directory as String, port = port as UInt16, round] in
+            let pin = try String(contentsOfFile: "\(directory)/host_ed25519.pub", encoding: .utf8)
             let host = SSHHost(
                 name: "alpha",
                 address: "127.0.0.1",
                 port: port,
                 user: NSUserName(),
                 hostKeys: [try SSHPublicKey(line: pin)],
-                identity: .keyFile(path: "\(folder)/user", passphrase: nil),
+                identity: .keyFile(path: "\(directory)/user", passphrase: nil),
                 connectTimeout: .seconds(20)
             )
             let rounds = Rounds()

@@ -56,7 +56,7 @@ import Testing
     @Test func `a cancelled command returns at once and may have started`() async throws {
         let server = try TestServer()
         let host = try server.host()
-        let watch = OutputWatch()
+        let watch = OutputWaiter()
         let running = Task {
             await sshError { () throws(SSHError) in
                 try await self.client.run("echo; sleep 600", on: host, timeout: .seconds(600), onOutput: watch.handler)
@@ -159,7 +159,7 @@ import Testing
     @Test func `a connection killed under a command leaves it in doubt`() async throws {
         let server = try TestServer()
         let host = try server.host()
-        let watch = OutputWatch()
+        let watch = OutputWaiter()
         async let running = sshError { () throws(SSHError) in
             try await self.client.run("echo; exec sleep 600", on: host, timeout: .seconds(60), onOutput: watch.handler)
         }
@@ -252,7 +252,7 @@ import Testing
         let other = try TestServer()
         let host = try server.host()
         let input = [UInt8](repeating: 0, count: 16 << 20)
-        let watch = OutputWatch()
+        let watch = OutputWaiter()
         let stuck = Task {
             await sshError { () throws(SSHError) in
                 try await self.client.run(

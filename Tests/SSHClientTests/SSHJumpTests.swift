@@ -34,7 +34,7 @@ import Testing
         let inner = try TestServer()
         let host = try self.host(inner, behind: [outer.host()])
         let result = try await self.client.run("echo $SELFHEAL_TEST_SERVER", on: host, timeout: .seconds(30))
-        #expect(String(decoding: result.standardOutput, as: UTF8.self) == "\(inner.folder.lastPathComponent)\n")
+        #expect(String(decoding: result.standardOutput, as: UTF8.self) == "\(inner.directory.lastPathComponent)\n")
         #expect(self.client.counters.sessionsOpened == 2)
         #expect(try inner.log().contains("Accepted publickey"))
     }
@@ -143,7 +143,7 @@ import Testing
         let outer = try TestServer()
         let inner = try TestServer()
         let host = try self.host(inner, behind: [outer.host()])
-        let watch = OutputWatch()
+        let watch = OutputWaiter()
         async let error = sshError { () throws(SSHError) in
             try await self.client.run(
                 "echo here; exec sleep 60",

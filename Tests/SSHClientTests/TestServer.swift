@@ -11,7 +11,7 @@ import TestSupport
 final class TestServer: @unchecked Sendable {
     /// Only changed by the test that owns the server, between its awaits.
     private var daemon: pid_t?
-    let folder: URL
+    let directory: URL
     let port: UInt16
     private let options: [String]
     /// The home directory for logins, if it overrides the user's own.
@@ -23,11 +23,11 @@ final class TestServer: @unchecked Sendable {
 
     init(keyTypes: [String] = ["ed25519"], options: [String] = [], home: String? = nil) throws {
         self.home = home
-        self.folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-ssh-\(UUID().uuidString)")
+        self.directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-ssh-\(UUID().uuidString)")
         self.options = options
         self.port = try Self.freePort()
         try FileManager.default.createDirectory(
-            at: self.folder,
+            at: self.directory,
             withIntermediateDirectories: true,
             attributes: [.posixPermissions: 0o700]
         )
@@ -46,10 +46,10 @@ final class TestServer: @unchecked Sendable {
     deinit {
         self.stop()
         self.killCommands()
-        try? FileManager.default.removeItem(at: self.folder)
+        try? FileManager.default.removeItem(at: self.directory)
     }
 
-    func file(_ name: String) -> URL { self.folder.appending(path: name) }
+    func file(_ name: String) -> URL { self.directory.appending(path: name) }
 
     func makeKey(_ name: String, type: String, passphrase: String = "") throws {
         let bits = type == "rsa" ? ["-b", "2048"] : []
@@ -97,7 +97,7 @@ final class TestServer: @unchecked Sendable {
     }
 
     /// The marker in the environment of every command on this server.
-    private var mark: String { "SELFHEAL_TEST_SERVER=\(self.folder.lastPathComponent)" }
+    private var mark: String { "SELFHEAL_TEST_SERVER=\(self.directory.lastPathComponent)" }
 
     /// Kills abandoned commands that are still running.
     private func killCommands() {
@@ -252,7 +252,7 @@ final class Listener: Sendable {
 }
 
 /// Lets a test wait for output instead of sleeping.
-final class OutputWatch: Sendable {
+final class OutputWaiter: Sendable {
     private let stream: AsyncStream<SSHOutputChunk>
     private let continuation: AsyncStream<SSHOutputChunk>.Continuation
 

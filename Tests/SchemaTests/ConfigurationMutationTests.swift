@@ -82,7 +82,7 @@ import Testing
         SelfhealConfiguration.load(
             YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration),
             from: ConfigurationSources(environment: Self.environment),
-            baseFolder: "/etc/selfheal"
+            baseDirectory: "/etc/selfheal"
         )
     }
 

@@ -52,7 +52,7 @@ import Testing
         case "runbook": RunbookParser.parse(root).diagnostics
         case "scenario": ScenarioReader.read(root).diagnostics
         case "test": TestFileReader.read(root).diagnostics
-        default: SelfhealConfiguration.load(document, environment: [:], baseFolder: "/etc").diagnostics
+        default: SelfhealConfiguration.load(document, environment: [:], baseDirectory: "/etc").diagnostics
         }
     }
 }

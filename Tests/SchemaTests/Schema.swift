@@ -162,9 +162,9 @@ enum Repository {
     static let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..").standardizedFileURL
 
     /// Returns the YAML files in a directory, sorted by name.
-    static func files(in folder: String) throws -> [String] {
-        try FileManager.default.contentsOfDirectory(atPath: self.root.appending(path: folder).path())
-            .filter { $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml") }.sorted().map { "\(folder)/\($0)" }
+    static func files(in directory: String) throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: self.root.appending(path: directory).path())
+            .filter { $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml") }.sorted().map { "\(directory)/\($0)" }
     }
 
     static func yaml(_ path: String) throws -> YAMLDocument {

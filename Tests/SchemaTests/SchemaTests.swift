@@ -116,7 +116,7 @@ import Testing
         let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)
         let root = try #require(document.root)
         #expect(!(try Schema("selfheal").problems(with: JSON(root)).isEmpty))
-        let loaded = SelfhealConfiguration.load(document, environment: [:], baseFolder: "/etc")
+        let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: "/etc")
         #expect(loaded.configuration == nil)
     }
 }

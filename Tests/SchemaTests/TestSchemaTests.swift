@@ -13,12 +13,12 @@ import Testing
     @Test func `every shipped test file is valid by its schema`() throws {
         let schema = try Schema("test")
         var count = 0
-        for folder in ["runbooks", "examples"] {
+        for directory in ["runbooks", "examples"] {
             let names = try FileManager.default.contentsOfDirectory(
-                atPath: Repository.root.appending(path: folder).path()
+                atPath: Repository.root.appending(path: directory).path()
             )
             for name in names.sorted() where name.hasSuffix(".test.yaml") {
-                let root = try #require(try Repository.yaml("\(folder)/\(name)").root)
+                let root = try #require(try Repository.yaml("\(directory)/\(name)").root)
                 #expect(try schema.problems(with: JSON(root)) == [], "\(name)")
                 count += 1
             }

@@ -55,8 +55,8 @@ let hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITF
         #expect(member.roles == ["zookeeper"])
         #expect(member.ports == ["client": 2_181])
         #expect(member.monitor == .zookeeper(ask: [.srvr]))
-        #expect(member.dataFolder == "/lab/zk1/data")
-        #expect(member.logFolder == "/lab/zk1/logs")
+        #expect(member.dataDir == "/lab/zk1/data")
+        #expect(member.logDir == "/lab/zk1/logs")
         #expect(
             member.ssh
                 == SSHAccess(
@@ -76,6 +76,6 @@ let hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITF
         #expect(configuration.allowsSpeakingForOthers)
         #expect(!configuration.requesterMayApprove)
         #expect(configuration.channels == [Channel(name: "oncall", kind: .file(path: "/lab/notices.jsonl"))])
-        #expect(configuration.storeFolder == "/lab/store")
+        #expect(configuration.storeDirectory == "/lab/store")
     }
 }

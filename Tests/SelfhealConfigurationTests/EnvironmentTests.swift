@@ -10,20 +10,20 @@ import TestSupport
 import Testing
 
 @Suite struct EnvironmentTests {
-    static func folder(_ text: String, environment: [String: String]) -> String? {
-        Loaded.withCluster("store: { folder: \(text) }\n", environment: environment).configuration?.storeFolder
+    static func directory(_ text: String, environment: [String: String]) -> String? {
+        Loaded.withCluster("store: { folder: \(text) }\n", environment: environment).configuration?.storeDirectory
     }
 
     @Test(arguments: [
         ("\"${A}\"", "/a"), ("\"${A}/${B}\"", "/a/b"), ("\"/x$${A}\"", "/x${A}"), ("\"/x$A$\"", "/x$A$"),
         ("\"/$$${A}\"", "/$${A}"), ("'${A}'", "/a"),
     ])
-    func `variables are expanded anywhere in a value`(text: String, folder: String) {
-        #expect(Self.folder(text, environment: ["A": "/a", "B": "b"]) == folder)
+    func `variables are expanded anywhere in a value`(text: String, directory: String) {
+        #expect(Self.directory(text, environment: ["A": "/a", "B": "b"]) == directory)
     }
 
     @Test func `a variable's value is not expanded or parsed again`() {
-        #expect(Self.folder("\"${A}\"", environment: ["A": "/${B}: [x, *y]", "B": "b"]) == "/${B}: [x, *y]")
+        #expect(Self.directory("\"${A}\"", environment: ["A": "/${B}: [x, *y]", "B": "b"]) == "/${B}: [x, *y]")
     }
 
     @Test func `a number may come from the environment`() {

@@ -34,7 +34,7 @@ import Testing
         )
         #expect(configuration.people.count == 5)
         #expect(configuration.channels.map(\.name) == ["oncall", "incidents", "chat", "record"])
-        #expect(configuration.storeFolder == "/var/lib/selfheal")
+        #expect(configuration.storeDirectory == "/var/lib/selfheal")
         #expect(!configuration.allowsSpeakingForOthers)
     }
 }

@@ -53,7 +53,7 @@ import Testing
         )
         #expect(loaded.diagnostics == [])
         let configuration = try #require(loaded.configuration)
-        #expect(configuration.storeFolder == "/etc/selfheal/state")
+        #expect(configuration.storeDirectory == "/etc/selfheal/state")
         #expect(
             configuration.watchedRunbooks.map(\.value)
                 == ["/etc/selfheal/parts/deep/books/a.yaml", "/etc/selfheal/parts/deep/../b.yaml"]

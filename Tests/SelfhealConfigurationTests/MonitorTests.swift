@@ -133,15 +133,15 @@ import Testing
             #expect(loaded.diagnostics == [])
             return try #require(loaded.configuration).watch
         }
-        #expect(try watch("interval: 10s").longestTimeout == nil)
-        #expect(try watch("interval: 10s, timeout: 1s, longest_timeout: 6s").longestTimeout == .seconds(6))
+        #expect(try watch("interval: 10s").maxTimeout == nil)
+        #expect(try watch("interval: 10s, timeout: 1s, longest_timeout: 6s").maxTimeout == .seconds(6))
         let mode = "enabled: true, interval_seconds: 15, concurrent_checks: true, adaptive_timeouts: true"
         let fast = try watch("interval: 60s, timeout: 5s, high_throughput_mode: { \(mode) }")
-        #expect(fast.every == .seconds(15) && fast.timeout == .seconds(5) && fast.longestTimeout == .seconds(12))
+        #expect(fast.every == .seconds(15) && fast.timeout == .seconds(5) && fast.maxTimeout == .seconds(12))
         let off = try watch(
             "interval: 60s, high_throughput_mode: { \(mode.replacing("true, int", with: "false, int")) }"
         )
-        #expect(off.every == .seconds(60) && off.longestTimeout == nil)
+        #expect(off.every == .seconds(60) && off.maxTimeout == nil)
     }
 
     @Test(arguments: [

@@ -106,7 +106,7 @@ import Testing
         let source = loaded.source
         #expect(loaded.diagnostics.map(\.code.number) == [508, 510, 509, 509])
         #expect(loaded.diagnostics[0] == .badConfiguredName("a b", what: "node", at: source["❶"]))
-        #expect(loaded.diagnostics[1] == .relativeFolder("data_dir", "data", at: source["❷"]))
+        #expect(loaded.diagnostics[1] == .relativeDirectory("data_dir", "data", at: source["❷"]))
         #expect(loaded.diagnostics[2] == .badHost("-oProxyCommand=x", at: source["❸"]))
     }
 

@@ -110,12 +110,12 @@ import Testing
         #expect(loaded.diagnostics.first?.code.number == 570 && loaded.diagnostics.first?.span == source["❶"])
         #expect(
             Array(loaded.diagnostics.dropFirst()) == [
-                .notActedUpon("dashboards", at: source["❷"]), .notActedUpon("escalation", at: source["❸"]),
+                .unsupportedKey("dashboards", at: source["❷"]), .unsupportedKey("escalation", at: source["❸"]),
             ]
         )
         let configuration = try #require(loaded.configuration)
         #expect(configuration.inventory.nodes.map(\.name) == ["kafka-1", "zk-1"])
-        #expect(configuration.storeFolder == "/etc/selfheal/.selfheal")
+        #expect(configuration.storeDirectory == "/etc/selfheal/.selfheal")
         #expect(configuration.watch.every == .seconds(30))
         guard case .smtp(let mail) = try #require(configuration.channels.first).kind else {
             Issue.record("the mail server is no channel")

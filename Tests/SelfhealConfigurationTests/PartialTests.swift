@@ -14,7 +14,7 @@ import Testing
     func `the store and the users are still loaded despite an error elsewhere`(text: String) {
         let result = Loaded.withCluster(text).result
         #expect(result.configuration == nil)
-        #expect(result.partial?.storeFolder == "/srv/store")
+        #expect(result.partial?.storeDirectory == "/srv/store")
     }
 
     @Test(arguments: [

@@ -45,8 +45,8 @@ import Testing
         #expect(Self.load("watch.channels=[]").configuration?.watch.channels == [])
         #expect(Self.load("watch.channels=").configuration?.watch.channels == [])
         #expect(Self.load("watch=null").configuration?.watch.channels == [])
-        #expect(Self.load("store.folder=/a=b").configuration?.storeFolder == "/a=b")
-        #expect(Self.load("store.folder=state").configuration?.storeFolder == "state")
+        #expect(Self.load("store.folder=/a=b").configuration?.storeDirectory == "/a=b")
+        #expect(Self.load("store.folder=state").configuration?.storeDirectory == "state")
     }
 
     @Test(arguments: [

@@ -18,7 +18,7 @@ import SystemIO
 
 /// An in-process daemon with its own store, on a port that the system chose.
 final class Service: Sendable {
-    struct NotHappened: Error, CustomStringConvertible {
+    struct EventNotLogged: Error, CustomStringConvertible {
         let description: String
     }
 
@@ -53,14 +53,14 @@ final class Service: Sendable {
         let lines = Mutex<[LogEntry]>([])
     }
 
-    static func folder() throws -> String {
-        let folder = "/tmp/selfheal-service-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        return folder
+    static func directory() throws -> String {
+        let directory = "/tmp/selfheal-service-\(UUID().uuidString.prefix(8))"
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        return directory
     }
 
     static func configuration(
-        _ folder: String,
+        _ directory: String,
         watch: String = "",
         people: Bool = false
     ) throws -> SelfhealConfiguration {
@@ -71,7 +71,7 @@ final class Service: Sendable {
               channels:
                 record: { kind: file, path: notices.jsonl }
                 broken: { kind: file, path: absent/notices.jsonl }
-            store: { folder: "\(folder)/store" }
+            store: { folder: "\(directory)/store" }
             monitoring: { interval: 1s, timeout: 500ms }
             watch:
               brake: { ask_after: 1000, refuse_after: 1000 }
@@ -80,9 +80,9 @@ final class Service: Sendable {
               \(watch)
             """
         let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)
-        let loaded = SelfhealConfiguration.load(document, environment: [:], baseFolder: folder)
+        let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: directory)
         guard var configuration = loaded.configuration else {
-            throw NotHappened(description: "\(loaded.diagnostics)")
+            throw EventNotLogged(description: "\(loaded.diagnostics)")
         }
         configuration.http = HTTPSettings(
             address: "127.0.0.1",
@@ -98,7 +98,7 @@ final class Service: Sendable {
 
     /// Returns a runbook that appends the alert's subject to a ledger, one line per run.
     static func runbook(
-        _ folder: String,
+        _ directory: String,
         named name: String = "write_down",
         triggers: String? = nil,
         body: String? = nil
@@ -120,7 +120,7 @@ final class Service: Sendable {
               - id: write
                 run:
                   local: true
-                  script: echo "$EVENT" >>'\(folder)/ledger'
+                  script: echo "$EVENT" >>'\(directory)/ledger'
                   env: { EVENT: "${{ parameters.event }}" }
                   effect: changes
                 timeout: 1m
@@ -137,27 +137,27 @@ final class Service: Sendable {
         return Daemon.Runbook(plan: plan, parameters: ["event": .string("none")], source: text)
     }
 
-    static func ledger(_ folder: String) -> [String] {
-        let text = (try? String(contentsOfFile: "\(folder)/ledger", encoding: .utf8)) ?? ""
+    static func ledger(_ directory: String) -> [String] {
+        let text = (try? String(contentsOfFile: "\(directory)/ledger", encoding: .utf8)) ?? ""
         return text.split(separator: "\n").map(String.init).sorted()
     }
 
     init(
-        _ folder: String,
+        _ directory: String,
         watch: String = "",
         triggers: String? = nil,
         people: Bool = false,
         body: String? = nil
     ) async throws {
-        let engine = try Engine.open(try Self.configuration(folder, watch: watch, people: people))
+        let engine = try Engine.open(try Self.configuration(directory, watch: watch, people: people))
         let journal = Journal()
         let next = Next()
         let names = Mutex(0)
         let life = UUID().uuidString.prefix(6).lowercased()
         let daemon = Daemon(
             engine: engine,
-            runbooks: [try Self.runbook(folder, triggers: triggers, body: body)],
-            surroundings: Daemon.Dependencies(
+            runbooks: [try Self.runbook(directory, triggers: triggers, body: body)],
+            dependencies: Daemon.Dependencies(
                 logger: Logger(clock: engine.clock) { entry in journal.lines.withLock { $0.append(entry) } },
                 observer: { _ in Silent() },
                 nextRun: {
@@ -172,7 +172,7 @@ final class Service: Sendable {
                     state: { "\(next.value.withLock { $0.state })" },
                     load: {
                         guard let load = next.value.withLock({ $0.load }) else {
-                            throw NotHappened(description: "nothing was changed")
+                            throw EventNotLogged(description: "nothing was changed")
                         }
                         return try load()
                     }
@@ -189,7 +189,7 @@ final class Service: Sendable {
         self.port = words.split(separator: " ").last.flatMap { Int($0) } ?? 0
     }
 
-    private var hasRunsUnderWay: Bool {
+    private var hasActiveRuns: Bool {
         self.journal.lines.withLock { lines in
             lines.count { ["run_began", "run_resumed"].contains($0.event) }
                 > lines.count { ["run_ended", "run_stopped"].contains($0.event) }
@@ -217,14 +217,14 @@ final class Service: Sendable {
             await Task.yield()
             try await Task.sleep(for: .milliseconds(10))
         }
-        throw NotHappened(description: "it never was so that it \(what)")
+        throw EventNotLogged(description: "it never was so that it \(what)")
     }
 
     /// Stops the daemon once all its runs have ended.
     ///
     /// A real daemon is stopped by a signal, which in-flight commands do not receive.
     func stop() async throws {
-        _ = try await Self.wait("has ended its runs") { self.hasRunsUnderWay ? nil : true }
+        _ = try await Self.wait("has ended its runs") { self.hasActiveRuns ? nil : true }
         self.task.cancel()
         _ = await self.task.result
         await self.engine.close()

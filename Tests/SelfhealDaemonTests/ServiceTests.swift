@@ -23,14 +23,14 @@ import Testing
         return #"{"version":"4","status":"\#(status)","alerts":[\#(alerts.joined(separator: ","))]}"#
     }
 
-    private static func wait(for ledger: [String], in folder: String) async throws {
-        _ = try await Service.wait("wrote \(ledger)") { Service.ledger(folder).count >= ledger.count ? true : nil }
-        #expect(Service.ledger(folder) == ledger.sorted())
+    private static func wait(for ledger: [String], in directory: String) async throws {
+        _ = try await Service.wait("wrote \(ledger)") { Service.ledger(directory).count >= ledger.count ? true : nil }
+        #expect(Service.ledger(directory) == ledger.sorted())
     }
 
     @Test func `a repeated alert starts one run`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         for round in 0..<3 {
             let answer = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a", "b"]))
             #expect(answer.status == 200)
@@ -41,35 +41,35 @@ import Testing
         }
         let strange = #"{"version":"4","alerts":[{"status":"firing","labels":{"alertname":"Other"}}]}"#
         #expect(try await RawClient.post(port: service.port, "/alertmanager", strange).status == 200)
-        try await Self.wait(for: ["a", "b"], in: folder)
+        try await Self.wait(for: ["a", "b"], in: directory)
         try await service.stop()
-        #expect(Service.ledger(folder) == ["a", "b"])
-        try FileManager.default.removeItem(atPath: folder)
+        #expect(Service.ledger(directory) == ["a", "b"])
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `an alert after its resolution starts nothing, and one next to invalid alerts does`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"], status: "resolved"))
         let mixed = Self.message(["a", "b"]).replacing("]}", with: ",{}]}")
         #expect(try await RawClient.post(port: service.port, "/alertmanager", mixed).status == 400)
-        try await Self.wait(for: ["b"], in: folder)
+        try await Self.wait(for: ["b"], in: directory)
         try await service.stop()
-        #expect(Service.ledger(folder) == ["b"])
-        try FileManager.default.removeItem(atPath: folder)
+        #expect(Service.ledger(directory) == ["b"])
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `a runbook with a long queue leaves room for the others`() {
-        let pulse = DaemonHealth()
-        pulse.update { ($0.waitingAlerts, $0.crowdedRunbooks) = (MonitorSettings.alertLimit, ["loud"]) }
-        #expect(!pulse.admit(["loud"]))
-        #expect(pulse.admit(["quiet"]))
+        let daemonHealth = DaemonHealth()
+        daemonHealth.update { ($0.waitingAlerts, $0.crowdedRunbooks) = (MonitorSettings.alertLimit, ["loud"]) }
+        #expect(!daemonHealth.admit(["loud"]))
+        #expect(daemonHealth.admit(["quiet"]))
     }
 
     // An alert that was acknowledged with 200 is handled exactly once across a restart. The test only persists the
     // alerts, as the first daemon does before responding, which is the state after a kill at the worst moment.
     @Test func `the next daemon handles an accepted alert exactly once`() async throws {
-        let folder = try Service.folder()
+        let directory = try Service.directory()
         let alerts = ["a", "b", "c"].map { event in
             let labels = ["alertname": "Down", "event_id": event]
             return (
@@ -77,39 +77,39 @@ import Testing
                 alert: Alert(kind: .alert, name: "Down", labels: labels, isFiring: true, began: "t")
             )
         }
-        let engine = try Engine.open(try Service.configuration(folder))
+        let engine = try Engine.open(try Service.configuration(directory))
         _ = try await engine.take(alerts)
         await engine.close()
         for _ in 0..<2 {
-            let service = try await Service(folder)
-            try await Self.wait(for: ["a", "b", "c"], in: folder)
+            let service = try await Service(directory)
+            try await Self.wait(for: ["a", "b", "c"], in: directory)
             let answer = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a", "b", "c"]))
             #expect(answer.text == "accepted 0, duplicate 3, resolved 0\n")
             try await service.stop()
         }
-        #expect(Service.ledger(folder) == ["a", "b", "c"])
-        try FileManager.default.removeItem(atPath: folder)
+        #expect(Service.ledger(directory) == ["a", "b", "c"])
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `an alert that must come three times is counted over restarts`() async throws {
-        let folder = try Service.folder()
+        let directory = try Service.directory()
         let triggers = "- { alert: Down, parameters: { event: event_id }, times: 3 per 1h, cooldown: 0s }"
         for event in ["a", "b", "c", "d"] {
-            let service = try await Service(folder, triggers: triggers)
+            let service = try await Service(directory, triggers: triggers)
             let answer = try await RawClient.post(port: service.port, "/alertmanager", Self.message([event]))
             #expect(answer.text == "accepted 1, duplicate 0, resolved 0\n")
             if event == "c" {
-                try await Self.wait(for: ["c"], in: folder)
+                try await Self.wait(for: ["c"], in: directory)
             }
             try await service.stop()
         }
-        #expect(Service.ledger(folder) == ["c"])
-        try FileManager.default.removeItem(atPath: folder)
+        #expect(Service.ledger(directory) == ["c"])
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `a webhook requires its token`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         let body = #"{"event_id":"w"}"#
         func post(_ path: String, _ headers: [String: String]) async throws -> Int {
             try await RawClient.post(port: service.port, path, body, headers: headers).status
@@ -125,7 +125,7 @@ import Testing
         let other = #"{"event_id":"another"}"#
         let again = try await RawClient.post(port: service.port, "/webhooks/told", other, headers: right)
         #expect(again.text == "accepted 0, duplicate 1, resolved 0\n")
-        try await Self.wait(for: ["w"], in: folder)
+        try await Self.wait(for: ["w"], in: directory)
         // A resolution is deduplicated too, or it would resolve an alert that has started since.
         let (end, key) = (#"{"event_id":"w","status":"resolved"}"#, right.merging(["Idempotency-Key": "two"]) { $1 })
         for over in [1, 0] {
@@ -133,12 +133,12 @@ import Testing
             #expect(answer.text == "accepted 0, duplicate 0, resolved \(over)\n")
         }
         try await service.stop()
-        try FileManager.default.removeItem(atPath: folder)
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `a signed message counts once, and is refused if it is old or altered`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         let body = #"{"event_id":"s"}"#
         let now = Int64(Date.now.timeIntervalSince1970)
         func post(_ seconds: Int64, signing text: String) async throws -> (status: Int, text: String) {
@@ -155,14 +155,14 @@ import Testing
         #expect(try await post(now, signing: body).text == "accepted 1, duplicate 0, resolved 0\n")
         #expect(try await post(now, signing: body).text == "accepted 0, duplicate 1, resolved 0\n")
         #expect(try await RawClient.post(port: service.port, "/webhooks/signed", body).status == 401)
-        try await Self.wait(for: ["s"], in: folder)
+        try await Self.wait(for: ["s"], in: directory)
         try await service.stop()
-        try FileManager.default.removeItem(atPath: folder)
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `oversized, deeply nested and invalid bodies are refused without affecting others`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         let port = service.port
         let deep = #"{"version":"4","alerts":"# + String(repeating: "[", count: 100_000)
         #expect(try await RawClient.post(port: port, "/alertmanager", deep).status == 400)
@@ -175,12 +175,12 @@ import Testing
         let metrics = try await RawClient.get(port: port, "/metrics").text
         #expect(metrics.contains("selfheal_alerts_total{result=\"refused\"} 4\n"))
         try await service.stop()
-        try FileManager.default.removeItem(atPath: folder)
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `the daemon is healthy, is ready after the first round, and exports metrics`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         _ = try await Service.wait("is ready") {
             try await RawClient.get(port: service.port, "/ready").status == 200 ? true : nil
         }
@@ -205,7 +205,7 @@ import Testing
         }
         #expect(try Self.promtool(metrics) == "")
         try await service.stop()
-        try FileManager.default.removeItem(atPath: folder)
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     /// Returns the output of `promtool` for a metrics page.
@@ -227,49 +227,52 @@ import Testing
     }
 
     @Test func `a valid change applies without a restart, and an invalid one is only reported`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
-        service.change { throw Service.NotHappened(description: "it is wrong") }
+        let directory = try Service.directory()
+        let service = try await Service(directory)
+        service.change { throw Service.EventNotLogged(description: "it is wrong") }
         #expect(try await service.logs("configuration_kept").contains("the previous one stays in use"))
         _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"]))
-        try await Self.wait(for: ["a"], in: folder)
+        try await Self.wait(for: ["a"], in: directory)
         service.change {
-            (try Service.configuration(folder, watch: "cooldown: 1m"), [try Service.runbook(folder, named: "other")])
+            (
+                try Service.configuration(directory, watch: "cooldown: 1m"),
+                [try Service.runbook(directory, named: "other")]
+            )
         }
         #expect(try await service.logs("configuration").contains("watched runbooks: other"))
         #expect(service.engine.configuration.watch.cooldown == .minutes(1))
         // The runbook is different, so the same alert is new to it.
         _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"]))
-        try await Self.wait(for: ["a", "a"], in: folder)
+        try await Self.wait(for: ["a", "a"], in: directory)
         try await service.stop()
-        try FileManager.default.removeItem(atPath: folder)
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `alerts are refused unless authentication is configured`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         service.change {
-            var configuration = try Service.configuration(folder)
+            var configuration = try Service.configuration(directory)
             configuration.http?.alertmanager = nil
-            return (configuration, [try Service.runbook(folder)])
+            return (configuration, [try Service.runbook(directory)])
         }
         _ = try await service.logs("configuration")
         #expect(try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"])).status == 403)
         #expect(try await RawClient.get(port: service.port, "/metrics").status == 200)
         try await service.stop()
-        #expect(Service.ledger(folder).isEmpty)
-        try FileManager.default.removeItem(atPath: folder)
+        #expect(Service.ledger(directory).isEmpty)
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `changing the store is refused while the engine runs`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         service.change {
-            (try Service.configuration("\(folder)/elsewhere"), [try Service.runbook(folder)])
+            (try Service.configuration("\(directory)/elsewhere"), [try Service.runbook(directory)])
         }
         #expect(try await service.logs("configuration_kept").contains("needs a restart"))
         try await service.stop()
-        try FileManager.default.removeItem(atPath: folder)
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `strings are compared in full`() {
@@ -282,20 +285,20 @@ import Testing
     @Test func `a daemon without progress or probe results is unhealthy`() {
         var reading = DaemonHealth.Reading()
         reading.handled = Instant(milliseconds: 100_000)
-        reading.looked = Instant(milliseconds: 100_000)
-        func trouble(_ seconds: Int64, nodes: Int = 1) -> String? {
-            reading.trouble(at: Instant(milliseconds: seconds * 1_000), nodes: nodes, staleAfter: .seconds(30))
+        reading.healthChecked = Instant(milliseconds: 100_000)
+        func healthProblem(_ seconds: Int64, nodes: Int = 1) -> String? {
+            reading.healthProblem(at: Instant(milliseconds: seconds * 1_000), nodes: nodes, staleAfter: .seconds(30))
         }
-        #expect(trouble(105) == nil)
-        #expect(trouble(111) == "the daemon has made no progress for 11s")
+        #expect(healthProblem(105) == nil)
+        #expect(healthProblem(111) == "the daemon has made no progress for 11s")
         reading.handled = Instant(milliseconds: 145_000)
-        #expect(trouble(145) == "no probe has completed for 45s")
-        #expect(trouble(145, nodes: 0) == nil)
+        #expect(healthProblem(145) == "no probe has completed for 45s")
+        #expect(healthProblem(145, nodes: 0) == nil)
     }
 
     @Test func `a listener that closes unexpectedly is reopened and reported`() async throws {
-        let folder = try Service.folder()
-        let service = try await Service(folder)
+        let directory = try Service.directory()
+        let service = try await Service(directory)
         let before = try RawClient(port: service.port)
         #expect(ListeningSocket.fail(port: service.port))
         let ended = try await service.logs("listening_ended")
@@ -305,29 +308,32 @@ import Testing
         }
         #expect(answer.text.contains("selfheal_listener_closings_total 1\n"))
         #expect(try await RawClient.post(port: service.port, "/alertmanager", Self.message(["late"])).status == 200)
-        try await Self.wait(for: ["late"], in: folder)
+        try await Self.wait(for: ["late"], in: directory)
         _ = before
         try await service.stop()
-        try FileManager.default.removeItem(atPath: folder)
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     // A scheduled time that passed while no daemon ran is caught up exactly once, as is the following run. The test
     // leaves the state of a daemon that stopped an hour ago, with a catch-up runbook scheduled every minute.
     @Test func `a missed scheduled time is caught up once across restarts`() async throws {
-        let folder = try Service.folder()
-        let engine = try Engine.open(try Service.configuration(folder))
+        let directory = try Service.directory()
+        let engine = try Engine.open(try Service.configuration(directory))
         let longAgo = Int64(Date.now.timeIntervalSince1970) - 400 * 86_400
         try await engine.setWatchedUntil(Instant(milliseconds: longAgo * 1_000))
         await engine.close()
         for _ in 0..<2 {
-            let service = try await Service(folder, triggers: "- { cron: \"0 0 1 1 *\", catch_up: once, cooldown: 0s }")
-            try await Self.wait(for: ["none"], in: folder)
+            let service = try await Service(
+                directory,
+                triggers: "- { cron: \"0 0 1 1 *\", catch_up: once, cooldown: 0s }"
+            )
+            try await Self.wait(for: ["none"], in: directory)
             // Until the monitoring checkpoint is persisted, the next daemon finds the same time again and deduplicates
             // it.
             try await service.stop()
         }
-        #expect(Service.ledger(folder) == ["none"])
-        try FileManager.default.removeItem(atPath: folder)
+        #expect(Service.ledger(directory) == ["none"])
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `systemd is notified through its socket`() throws {
@@ -351,11 +357,11 @@ import Testing
             process: 17
         )
         #expect(manager.watchdog == .seconds(30))
-        #expect(manager.say("READY=1"))
+        #expect(manager.send("READY=1"))
         var bytes = [UInt8](repeating: 0, count: 64)
         let count = recv(descriptor, &bytes, bytes.count, 0)
         #expect(String(decoding: bytes.prefix(max(0, count)), as: UTF8.self) == "READY=1")
-        #expect(!SystemdNotifier(environment: [:], process: 17).say("READY=1"))
+        #expect(!SystemdNotifier(environment: [:], process: 17).send("READY=1"))
         #expect(SystemdNotifier(environment: ["WATCHDOG_USEC": "1", "WATCHDOG_PID": "4"], process: 17).watchdog == nil)
     }
 }

@@ -18,7 +18,7 @@ import Testing
     private final class Oracle: ProbeRunner {
         private struct State {
             var asked: [ProbeRequest] = []
-            var looks = 0
+            var healthChecks = 0
             var waiting: [CheckedContinuation<Void, Never>] = []
             var mayAnswer = true
         }
@@ -26,7 +26,7 @@ import Testing
         private let state = Mutex(State())
 
         var asked: [ProbeRequest] { self.state.withLock { $0.asked } }
-        var looks: Int { self.state.withLock { $0.looks } }
+        var healthChecks: Int { self.state.withLock { $0.healthChecks } }
 
         func beSilent() {
             self.state.withLock { $0.mayAnswer = false }
@@ -60,7 +60,7 @@ import Testing
         }
 
         func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
-            self.state.withLock { $0.looks += 1 }
+            self.state.withLock { $0.healthChecks += 1 }
             return nodes.map { ProbeReport(target: $0, facts: ["serving": .bool(true)]) }
         }
     }
@@ -102,7 +102,7 @@ import Testing
         oracle.beSilent()
         await withTaskGroup(of: ProbeReport.self) { group in
             for node in inventory.nodes {
-                group.addTask { await prober.look(at: node.name, by: "query", in: inventory, within: nil) }
+                group.addTask { await prober.healthCheck(at: node.name, by: "query", in: inventory, within: nil) }
             }
             while oracle.asked.isEmpty {
                 await Task.yield()
@@ -121,13 +121,13 @@ import Testing
         let impatient = Self.prober(oracle, every: .zero)
         let inventory = Self.inventory([try Self.query("up")])
         for _ in 1...2 {
-            _ = await impatient.look(at: "n1", by: "query", in: inventory, within: nil)
+            _ = await impatient.healthCheck(at: "n1", by: "query", in: inventory, within: nil)
         }
         #expect(oracle.asked.count == 2)
         let other = Self.inventory([try Self.query("up{instance='${{ target.host }}'}")], nodes: 3)
         let prober = Self.prober(oracle)
         for node in other.nodes {
-            _ = await prober.look(at: node.name, by: "query", in: other, within: nil)
+            _ = await prober.healthCheck(at: node.name, by: "query", in: other, within: nil)
         }
         #expect(Set(oracle.asked).count == 4)
     }
@@ -139,10 +139,10 @@ import Testing
         let inventory = Self.inventory(monitors + [NodeMonitor(name: "c", probe: .tcp(port: "broker"))], nodes: 2)
         for node in inventory.nodes {
             for monitor in node.allMonitors {
-                _ = await prober.look(at: node.name, by: monitor.name, in: inventory, within: nil)
+                _ = await prober.healthCheck(at: node.name, by: monitor.name, in: inventory, within: nil)
             }
         }
         #expect(oracle.asked.map(\.targets) == [["n1"], ["n2"]])
-        #expect(oracle.looks == 2)
+        #expect(oracle.healthChecks == 2)
     }
 }

@@ -23,10 +23,10 @@ import Testing
 
         """
 
-    private static func staying(_ folder: String, _ keys: String = "") -> String {
+    private static func staying(_ directory: String, _ keys: String = "") -> String {
         """
           - id: stay
-            run: { local: true, script: "echo $$ >\(folder)/pid; trap '' TERM; while :; do sleep 1; done", effect: changes\(keys) }
+            run: { local: true, script: "echo $$ >\(directory)/pid; trap '' TERM; while :; do sleep 1; done", effect: changes\(keys) }
             timeout: 10m
         """
     }
@@ -66,17 +66,17 @@ import Testing
     @Test(arguments: ["", ", repeat: never"])
     func `a cancel stops a running command`(keys: String) async throws {
         let fixture = Fixture()
-        let folder = fixture.folder
+        let directory = fixture.directory
         let (outcome, witness) = try await self.cancel(
-            Self.staying(folder, keys),
+            Self.staying(directory, keys),
             in: fixture,
             when: { if case .act = $0 { true } else { false } },
-            and: { FileManager.default.contents(atPath: "\(folder)/pid").map { !$0.isEmpty } ?? false }
+            and: { FileManager.default.contents(atPath: "\(directory)/pid").map { !$0.isEmpty } ?? false }
         )
         #expect(outcome == .cancelled)
         let endings = witness.events.compactMap { if case .ended(_, let report, _) = $0 { report.ending } else { nil } }
         #expect(endings == [.stopped])
-        let text = try String(contentsOfFile: "\(folder)/pid", encoding: .utf8)
+        let text = try String(contentsOfFile: "\(directory)/pid", encoding: .utf8)
         let pid = try #require(pid_t(text.trimmingCharacters(in: .whitespacesAndNewlines)))
         #expect(kill(pid, 0) != 0)
     }

@@ -52,11 +52,11 @@ import Testing
                 cluster: { nodes: [{ name: n1, host: 127.0.0.1 }] }
                 settings: { api: "http://ada:${PW}@127.0.0.1:${PORT}", api_token: hunter2-token }
                 endpoints: [{ url: "http://127.0.0.1:${PORT}", headers: { X-Api-Key: hunter2-key } }]
-                store: { folder: "\(fixture.folder)" }
+                store: { folder: "\(fixture.directory)" }
                 """
             let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)
             return try #require(
-                SelfhealConfiguration.load(document, environment: environment, baseFolder: "/").configuration
+                SelfhealConfiguration.load(document, environment: environment, baseDirectory: "/").configuration
             )
         }
         let first = try load(["PW": "hunter2-old", "PORT": "\(server.port)"])
@@ -74,7 +74,7 @@ import Testing
         _ = try await engine.drive("run-1", observer: RecordingObserver())
         await engine.close()
         let files = ["selfheal.db", "selfheal.db-wal"].compactMap {
-            FileManager.default.contents(atPath: "\(fixture.folder)/\($0)")
+            FileManager.default.contents(atPath: "\(fixture.directory)/\($0)")
         }
         return (seen.withLock { $0 }, files.map { String(decoding: $0, as: UTF8.self) }.joined())
     }

@@ -25,7 +25,10 @@ import Testing
         let body = #"{"kind":"alert","name":"Down","labels":{}}"#
         let hourAgo = engine.clock.now.milliseconds - 3_600_000
         let row = AlertRow(runbook: "heal", subject: "a", began: "", at: hourAgo, body: body)
-        try await engine.answer(try await engine.store.takeAlerts([row], beforeFlush: nil).compactMap { $0 }, "counted")
+        try await engine.answer(
+            try await engine.store.acceptAlerts([row], beforeFlush: nil).compactMap { $0 },
+            "counted"
+        )
         #expect(try await engine.countedAlerts(for: [plan], beside: []).count == count)
         await engine.close()
     }

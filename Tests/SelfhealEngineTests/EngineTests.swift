@@ -103,7 +103,7 @@ import Testing
         await first.close()
         _ = driving
 
-        let store = try SQLiteStore.open(folder: fixture.configuration.storeFolder, mode: .engine)
+        let store = try SQLiteStore.open(directory: fixture.configuration.storeDirectory, mode: .engine)
         let next = Int64(try await store.records(of: "holder", from: 1).count) + 1
         let rubbish = JournalRecord(run: "holder", sequence: next, at: 1, kind: "rubbish", body: [1])
         try await store.append([rubbish], runUpdate: nil)
@@ -193,7 +193,7 @@ import Testing
                 "command: [\"true\"]",
                 with: "script: test \"$TOKEN\" = sesame, env: { TOKEN: \"${{ parameters.token }}\" }"
             )
-        let path = "\(fixture.folder)-token"
+        let path = "\(fixture.directory)-token"
         var binding = try self.binding(text, fixture)
         binding.secrets = ["token": .file(path)]
         let engine = try Engine.open(fixture.configuration)

@@ -15,7 +15,7 @@ import Synchronization
 
 /// A store directory for one test, with its configured users.
 final class Fixture {
-    let folder = "/tmp/selfheal-engine-\(UUID().uuidString.prefix(8))"
+    let directory = "/tmp/selfheal-engine-\(UUID().uuidString.prefix(8))"
     let configuration: SelfhealConfiguration
 
     init(speakingForOthers: Bool = false) {
@@ -27,10 +27,10 @@ final class Fixture {
               - { name: lin, unix_user: lin-user, roles: [sre] }
               - { name: guest, unix_user: guest-user }
             security: { speak_for_others: \(speakingForOthers) }
-            store: { folder: "\(self.folder)" }
+            store: { folder: "\(self.directory)" }
             """
         let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)
-        let loaded = SelfhealConfiguration.load(document, environment: [:], baseFolder: "/tmp")
+        let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: "/tmp")
         guard let configuration = loaded.configuration else {
             preconditionFailure("the fixture's configuration is wrong: \(loaded.diagnostics)")
         }
@@ -38,7 +38,7 @@ final class Fixture {
     }
 
     deinit {
-        try? FileManager.default.removeItem(atPath: self.folder)
+        try? FileManager.default.removeItem(atPath: self.directory)
     }
 
     static let gate = """

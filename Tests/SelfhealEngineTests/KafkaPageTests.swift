@@ -29,7 +29,7 @@ import Testing
         let loaded = SelfhealConfiguration.load(
             YAMLDocument.parse(file, features: .configuration),
             environment: ["KAFKA_PASSWORD": "a password"],
-            baseFolder: "/etc/selfheal"
+            baseDirectory: "/etc/selfheal"
         )
         #expect(loaded.diagnostics == [])
         let configuration = try #require(loaded.configuration)
@@ -52,7 +52,7 @@ import Testing
                 people: configuration.people,
                 channels: ["oncall"]
             )
-            #expect(fit.misfits.map(\.message) == [], "\(name)")
+            #expect(fit.mismatches.map(\.message) == [], "\(name)")
         }
     }
 }

@@ -50,14 +50,14 @@ import Testing
             _ = try machine.handle(event)
         }
         #expect(machine.outcome == .cancelled)
-        let store = try SQLiteStore.open(folder: fixture.configuration.storeFolder, mode: .engine)
+        let store = try SQLiteStore.open(directory: fixture.configuration.storeDirectory, mode: .engine)
         let status = RunStatus(of: machine, at: now)
         try await StoreLog(store: store).append(events, to: "run-1", from: 1, update: status)
         await store.close()
     }
 
     private func state(in fixture: Fixture) async throws -> String {
-        let store = try SQLiteStore.open(folder: fixture.configuration.storeFolder, mode: .readOnly)
+        let store = try SQLiteStore.open(directory: fixture.configuration.storeDirectory, mode: .readOnly)
         let run = try await store.run("run-1").summary
         await store.close()
         return "\(run.state) \(run.outcome ?? "")"
@@ -107,12 +107,12 @@ import Testing
             AttachedDaemon(
                 explain: { _ in nil },
                 admit: { _ in nil },
-                blindness: { nil },
+                connectivityProblem: { nil },
                 changed: { _, _ in },
                 settled: { run in settled.withLock { $0.append(run) } },
                 watches: { _ in false },
                 nextRun: { "none" },
-                carryOut: { _ in false }
+                execute: { _ in false }
             )
         )
         #expect(try await engine.knownRuns(of: []).filter(\.hasLeftDoubt).map(\.run) == ["run-1"])

@@ -18,7 +18,7 @@ import Testing
     private func listen(in fixture: Fixture, until letGo: AsyncStream<Void>) async throws -> ControlServer {
         let engine = try Engine.open(fixture.configuration)
         await engine.close()
-        let path = "\(fixture.configuration.storeFolder)/\(Engine.socketName)"
+        let path = "\(fixture.configuration.storeDirectory)/\(Engine.socketName)"
         let answer = try JSONEncoding.encode(OperatorAnswer.done("at last")).bytes
         return try ControlServer.start(path: path) { _, _ in
             for await _ in letGo {}
@@ -30,18 +30,18 @@ import Testing
         let fixture = Fixture()
         let (stuck, letGo) = AsyncStream.makeStream(of: Void.self)
         let server = try await self.listen(in: fixture, until: stuck)
-        let told = Mutex<[String]>([])
+        let notified = Mutex<[String]>([])
         // The server responds only after the delay has been reported.
         let line = OperatorClient(
             configuration: fixture.configuration,
-            patience: .seconds(300),
+            timeLimit: .seconds(300),
             notice: .milliseconds(1)
         ) { text in
-            told.withLock { $0.append(text) }
+            notified.withLock { $0.append(text) }
             letGo.finish()
         }
         #expect(try await line.send(Self.cancel) == .done("at last"))
-        let texts = told.withLock { $0 }
+        let texts = notified.withLock { $0 }
         #expect(texts == ["the engine has not responded yet; waiting up to 300 seconds"])
         await server.stop()
     }
@@ -52,7 +52,7 @@ import Testing
         let server = try await self.listen(in: fixture, until: stuck)
         let line = OperatorClient(
             configuration: fixture.configuration,
-            patience: .milliseconds(50),
+            timeLimit: .milliseconds(50),
             notice: .seconds(300)
         )
         let error = await #expect(throws: EngineError.self) {

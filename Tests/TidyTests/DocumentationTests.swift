@@ -39,9 +39,10 @@ import Testing
 
     @Test func `every link between documentation pages resolves`() throws {
         for path in try Checkout.pages() {
-            let folder = URL(fileURLWithPath: path).deletingLastPathComponent().relativePath
+            let directory = URL(fileURLWithPath: path).deletingLastPathComponent().relativePath
             for link in try Checkout.text(of: path).matches(of: /\]\(([^)#: ]+)[^): ]*\)/) {
-                let target = folder.isEmpty || folder == "." ? "\(link.output.1)" : "\(folder)/\(link.output.1)"
+                let target =
+                    directory.isEmpty || directory == "." ? "\(link.output.1)" : "\(directory)/\(link.output.1)"
                 #expect(Checkout.has(target), "\(path) points at \(link.output.1), which does not exist")
             }
         }
@@ -104,15 +105,15 @@ private enum Checkout {
         FileManager.default.fileExists(atPath: self.root.appending(path: path).standardized.path)
     }
 
-    static func files(in folder: String, ending: String) throws -> [String] {
-        try FileManager.default.contentsOfDirectory(atPath: self.root.appending(path: folder).path)
-            .filter { $0.hasSuffix(ending) }.sorted().map { folder.isEmpty ? $0 : "\(folder)/\($0)" }
+    static func files(in directory: String, ending: String) throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: self.root.appending(path: directory).path)
+            .filter { $0.hasSuffix(ending) }.sorted().map { directory.isEmpty ? $0 : "\(directory)/\($0)" }
     }
 
     /// Returns every page except the diagnostic pages, whose runbooks are wrong on purpose.
     static func pages() throws -> [String] {
-        try ["", "docs", "docs/language", "docs/decisions", "docs/reference", "docs/runbooks"].flatMap { folder in
-            try self.files(in: folder, ending: ".md")
+        try ["", "docs", "docs/language", "docs/decisions", "docs/reference", "docs/runbooks"].flatMap { directory in
+            try self.files(in: directory, ending: ".md")
         }
     }
 }

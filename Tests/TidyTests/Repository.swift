@@ -29,8 +29,8 @@ enum Repository {
     private static let passedOver: Set<String> = [".build", ".git", ".swiftpm", "build", "dist", "node_modules"]
 
     /// Returns the Swift files below a directory, sorted by path.
-    static func swiftFiles(under folder: String) throws -> [File] {
-        try self.paths(under: folder).filter { $0.hasSuffix(".swift") }.map { try self.file($0) }
+    static func swiftFiles(under directory: String) throws -> [File] {
+        try self.paths(under: directory).filter { $0.hasSuffix(".swift") }.map { try self.file($0) }
     }
 
     /// The Swift files of a module, in whichever layer it is.
@@ -54,15 +54,15 @@ enum Repository {
         File(path: path, text: try String(contentsOf: self.root.appending(path: path), encoding: .utf8))
     }
 
-    static func names(in folder: String) throws -> [String] {
-        try FileManager.default.contentsOfDirectory(atPath: self.root.appending(path: folder).path()).sorted()
+    static func names(in directory: String) throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: self.root.appending(path: directory).path()).sorted()
     }
 
-    static func paths(under folder: String) throws -> [String] {
+    static func paths(under directory: String) throws -> [String] {
         var paths: [String] = []
         // Release, fuzzer and other builds have their own directories, such as `.build-release`.
-        for name in try self.names(in: folder) where !self.passedOver.contains(name) && !name.hasPrefix(".build-") {
-            let path = folder.isEmpty ? name : "\(folder)/\(name)"
+        for name in try self.names(in: directory) where !self.passedOver.contains(name) && !name.hasPrefix(".build-") {
+            let path = directory.isEmpty ? name : "\(directory)/\(name)"
             let attributes = try FileManager.default.attributesOfItem(atPath: self.root.appending(path: path).path())
             switch attributes[.type] as? FileAttributeType {
             case .typeDirectory: paths += try self.paths(under: path)

@@ -52,8 +52,8 @@ import Testing
 
     @Test func `the HTTP library is imported privately by one module`() throws {
         let library = /^\s*(\w+ )*import (\w+ )?(Hummingbird|NIO|HTTPTypes\b)/
-        for folder in ["Sources", "Tests", "Benchmarks"] {
-            for file in try Repository.swiftFiles(under: folder) {
+        for directory in ["Sources", "Tests", "Benchmarks"] {
+            for file in try Repository.swiftFiles(under: directory) {
                 for (number, line) in file.lines where line.contains("import ") && line.contains(library) {
                     let isAtHome = file.path.hasPrefix("Sources/Server/HTTPService/")
                     if !isAtHome || line.hasPrefix("package ") || line.hasPrefix("public ") {
@@ -76,8 +76,8 @@ import Testing
 
     @Test func `every Swift file has a license header`() throws {
         let header = "// Selfheal\n// SPDX-License-Identifier: Apache-2.0\n"
-        for folder in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
-            for file in try Repository.swiftFiles(under: folder) where !file.text.hasPrefix(header) {
+        for directory in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
+            for file in try Repository.swiftFiles(under: directory) where !file.text.hasPrefix(header) {
                 Issue.record("\(file.path) does not begin with the two lines of the header")
             }
         }
@@ -89,8 +89,8 @@ import Testing
     private static let lineLimit = 800
 
     @Test func `no file exceeds the length limit`() throws {
-        for folder in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
-            for file in try Repository.swiftFiles(under: folder) where file.lines.count > Self.lineLimit {
+        for directory in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
+            for file in try Repository.swiftFiles(under: directory) where file.lines.count > Self.lineLimit {
                 Issue.record("\(file.path) has \(file.lines.count) lines; split it by what it decides")
             }
         }
@@ -99,8 +99,8 @@ import Testing
     @Test func `no comment contains a to-do marker`() throws {
         // Split the words, so that this file does not match itself.
         let words = ["TO" + "DO", "FIX" + "ME"]
-        for folder in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
-            for file in try Repository.swiftFiles(under: folder) {
+        for directory in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
+            for file in try Repository.swiftFiles(under: directory) {
                 for (number, line) in file.lines where words.contains(where: { line.contains($0) }) {
                     Issue.record("\(file.path):\(number): finish it, or open an issue")
                 }
@@ -110,8 +110,8 @@ import Testing
 
     @Test func `no placeholder is left`() throws {
         for path in try Repository.paths(under: "").filter({ $0.hasSuffix("/Placeholder.swift") }) {
-            let folder = String(path.dropLast("/Placeholder.swift".count))
-            let others = try Repository.swiftFiles(under: folder).count - 1
+            let directory = String(path.dropLast("/Placeholder.swift".count))
+            let others = try Repository.swiftFiles(under: directory).count - 1
             #expect(others == 0, "\(path) stands beside real code")
         }
     }

@@ -76,22 +76,22 @@ package final class CurlTransfer: Sendable {
     ///
     /// An untrusted certificate needs a second handshake, because the first one fails before the certificate can be
     /// read.
-    package func shakeHands(_ handshake: TLSHandshake) async throws(TransferError) -> TLSHandshake.Outcome {
+    package func performHandshake(_ handshake: TLSHandshake) async throws(TransferError) -> TLSHandshake.Outcome {
         let end = ContinuousClock.now + handshake.timeout
-        let first = try await self.shakeHands(handshake, proving: true)
+        let first = try await self.performHandshake(handshake, verifying: true)
         guard case .distrusted(let reason) = first else {
             return first.outcome(distrust: nil)
         }
         var again = handshake
         again.timeout = max(.milliseconds(1), end - .now)
-        return try await self.shakeHands(again, proving: false).outcome(distrust: reason)
+        return try await self.performHandshake(again, verifying: false).outcome(distrust: reason)
     }
 
-    private func shakeHands(
+    private func performHandshake(
         _ handshake: TLSHandshake,
-        proving isProving: Bool
+        verifying isVerifying: Bool
     ) async throws(TransferError) -> TLSHandshake.End {
-        let work = Transfer.Work.handshake(handshake, proving: isProving)
+        let work = Transfer.Work.handshake(handshake, verifying: isVerifying)
         let answer = try await self.finish(Transfer(work, to: handshake.target(), timeout: handshake.timeout))
         return answer.handshake ?? .noTLS("the handshake ended without a response")
     }

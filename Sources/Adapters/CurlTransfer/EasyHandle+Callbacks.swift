@@ -18,7 +18,7 @@ extension EasyHandle {
     }
 
     /// Installs a callback that runs once the connection is established, before each request is sent.
-    func askBeforeSending() {
+    func installPreRequestCallback() {
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
         unsafe self.check(clibcurl_set_prereq_callback(self.pointer, beforeSending))
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_PREREQDATA, context))
@@ -33,7 +33,7 @@ extension EasyHandle {
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_OPENSOCKETDATA, context))
         unsafe self.check(clibcurl_set_close_socket_callback(self.pointer, closeSocket))
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_CLOSESOCKETDATA, context))
-        unsafe self.check(clibcurl_set_progress_callback(self.pointer, goOn))
+        unsafe self.check(clibcurl_set_progress_callback(self.pointer, reportProgress))
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_XFERINFODATA, context))
         self.set(CURLOPT_NOPROGRESS, 0)
     }
@@ -96,7 +96,7 @@ extension EasyHandle {
         // Only QUIT follows a refusal or the final acceptance, and one second is enough for it.
         self.set(CURLOPT_SERVER_RESPONSE_TIMEOUT, reply.code >= 400 || verdict != nil ? 1 : Self.mailReplySeconds)
         // The caller does not need to wait for QUIT.
-        if verdict?.code == Self.mailTaken { self.transfer?.settle(.success(self.answer)) }
+        if verdict?.code == Self.mailAccepted { self.transfer?.settle(.success(self.answer)) }
     }
 }
 
@@ -166,7 +166,7 @@ private func closeSocket(_ context: UnsafeMutableRawPointer?, _ socket: curl_soc
 }
 
 /// Returns zero to continue the transfer.
-private func goOn(
+private func reportProgress(
     _ context: UnsafeMutableRawPointer?,
     _: curl_off_t,
     _: curl_off_t,

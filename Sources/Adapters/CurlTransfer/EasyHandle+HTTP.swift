@@ -21,7 +21,7 @@ extension EasyHandle {
         self.trust(request.trustedAuthorities)
         self.received.bodyLimit = request.responseLimit
         self.received.truncatesBody = request.truncatesResponse
-        self.askBeforeSending()
+        self.installPreRequestCallback()
         // If a reused connection dies silently, libcurl repeats the request regardless of its method.
         if !request.isSafe { self.set(CURLOPT_FRESH_CONNECT, 1) }
         if request.isConnectOnly {

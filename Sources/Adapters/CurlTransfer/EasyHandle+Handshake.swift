@@ -4,9 +4,9 @@
 internal import CLibcurl
 
 extension EasyHandle {
-    func prepare(_ handshake: TLSHandshake, proving isProving: Bool) {
+    func prepare(_ handshake: TLSHandshake, verifying isVerifying: Bool) {
         self.set(CURLOPT_URL, handshake.url)
-        if let detour = handshake.detour { self.set(CURLOPT_CONNECT_TO, [detour]) }
+        if let connectTo = handshake.connectTo { self.set(CURLOPT_CONNECT_TO, [connectTo]) }
         self.set(CURLOPT_PROXY, "")
         self.set(CURLOPT_CONNECT_ONLY, 1)
         self.set(CURLOPT_CONNECTTIMEOUT_MS, handshake.timeout.wholeMilliseconds)
@@ -17,8 +17,8 @@ extension EasyHandle {
         // The port may speak anything over TLS.
         self.set(CURLOPT_SSL_ENABLE_ALPN, 0)
         self.set(CURLOPT_CERTINFO, 1)
-        self.set(CURLOPT_SSL_VERIFYPEER, isProving ? 1 : 0)
-        self.set(CURLOPT_SSL_VERIFYHOST, isProving ? 2 : 0)
+        self.set(CURLOPT_SSL_VERIFYPEER, isVerifying ? 1 : 0)
+        self.set(CURLOPT_SSL_VERIFYHOST, isVerifying ? 2 : 0)
         self.trust(handshake.trustedAuthorities)
         self.listen()
     }
@@ -26,7 +26,7 @@ extension EasyHandle {
     /// Captures libcurl's debug messages, which are the only source of the negotiated TLS version.
     private func listen() {
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
-        unsafe self.check(clibcurl_set_debug_callback(self.pointer, hear))
+        unsafe self.check(clibcurl_set_debug_callback(self.pointer, receiveDebugMessage))
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_DEBUGDATA, context))
         self.set(CURLOPT_VERBOSE, 1)
     }
@@ -35,26 +35,26 @@ extension EasyHandle {
         let beginning = "SSL connection using "
         guard words.hasPrefix(beginning) else { return }
         let version = words.dropFirst(beginning.count).prefix { !" /\n".contains($0) }
-        self.received.agreedProtocol = version.hasPrefix("TLS") ? String(version) : nil
+        self.received.negotiatedProtocol = version.hasPrefix("TLS") ? String(version) : nil
     }
 
     /// Returns the handshake's result, or `nil` if the transfer failed because of the network.
-    func handshakeEnd(of result: CURLcode, proving isProving: Bool, text: String) -> TLSHandshake.End? {
+    func handshakeEnd(of result: CURLcode, verifying isVerifying: Bool, text: String) -> TLSHandshake.End? {
         let text = CertificateText.cleaned(text)
         switch result {
         case CURLE_OK:
             var peer = CertificateText.peer(self.leafLines)
-            peer.version = self.received.agreedProtocol
+            peer.version = self.received.negotiatedProtocol
             return .met(peer)
-        case CURLE_PEER_FAILED_VERIFICATION where isProving: return .distrusted(text)
+        case CURLE_PEER_FAILED_VERIFICATION where isVerifying: return .distrusted(text)
         case CURLE_SSL_CONNECT_ERROR where text.contains(" alert "): return .alerted(text)
-        case CURLE_SSL_CONNECT_ERROR where Self.strangeWords.contains { text.contains($0) }: return .noTLS(text)
+        case CURLE_SSL_CONNECT_ERROR where Self.nonTLSMessages.contains { text.contains($0) }: return .noTLS(text)
         default: return nil
         }
     }
 
     /// OpenSSL's messages for data that is not a TLS record.
-    private static let strangeWords = [
+    private static let nonTLSMessages = [
         "wrong version number", "packet length too long", "unknown protocol", "http request",
         "record layer failure",
     ]
@@ -79,7 +79,7 @@ extension EasyHandle {
     private static let lineLimit = 1000
 }
 
-private func hear(
+private func receiveDebugMessage(
     _: UnsafeMutableRawPointer?,
     _ kind: curl_infotype,
     _ bytes: UnsafeMutablePointer<CChar>?,

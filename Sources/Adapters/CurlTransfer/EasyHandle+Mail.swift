@@ -10,7 +10,7 @@ extension EasyHandle {
     /// Some servers scan a message before accepting it.
     static let mailReplySeconds = 60
     /// The reply code with which a server accepts a message.
-    static let mailTaken = 250
+    static let mailAccepted = 250
 
     func prepare(_ mail: MailEnvelope, of transfer: Transfer) {
         self.letTransferOwnSockets(transfer)

@@ -36,7 +36,7 @@ internal import CLibcurl
         var truncatesBody = false
         var dialogue = SMTPTranscript()
         /// The negotiated TLS version.
-        var agreedProtocol: String?
+        var negotiatedProtocol: String?
         /// The limit that was exceeded, if any. libcurl only knows that a callback failed.
         var excess: String?
     }
@@ -56,13 +56,13 @@ internal import CLibcurl
 
     /// Sets every option of one transfer, or returns `false` if libcurl refuses one of them.
     func prepare(_ transfer: Transfer) -> Bool {
-        self.forget()
+        self.discard()
         self.transfer = transfer
         self.prepareAny(transfer)
         switch transfer.work {
         case .request(let request): self.prepare(request)
         case .mail(let mail): self.prepare(mail, of: transfer)
-        case .handshake(let handshake, let isProving): self.prepare(handshake, proving: isProving)
+        case .handshake(let handshake, let isVerifying): self.prepare(handshake, verifying: isVerifying)
         }
         return self.isPrepared
     }
@@ -73,7 +73,7 @@ internal import CLibcurl
     /// Resets the handle and releases its transfer's data.
     ///
     /// The transfer must not be in progress.
-    func forget() {
+    func discard() {
         unsafe curl_easy_reset(self.pointer)
         self.lists = []
         unsafe self.errorText[0] = 0
@@ -172,8 +172,8 @@ extension EasyHandle {
 extension EasyHandle {
     func outcome(of result: CURLcode) -> Transfer.Outcome {
         guard let transfer else { preconditionFailure("a handle under way has a transfer") }
-        if case .handshake(_, let isProving) = transfer.work,
-            let end = self.handshakeEnd(of: result, proving: isProving, text: self.text(for: result))
+        if case .handshake(_, let isVerifying) = transfer.work,
+            let end = self.handshakeEnd(of: result, verifying: isVerifying, text: self.text(for: result))
         {
             return .success(Answer(status: 0, handshake: end))
         }

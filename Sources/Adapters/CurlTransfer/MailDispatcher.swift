@@ -13,9 +13,9 @@ import SystemIO
 /// a mail only by closing its connection.
 final class MailDispatcher: Sendable {
     private struct State {
-        var underWay: [Transfer] = []
+        var inProgress: [Transfer] = []
         var isStopping = false
-        var farewells: [CheckedContinuation<Void, Never>] = []
+        var shutdownWaiters: [CheckedContinuation<Void, Never>] = []
     }
 
     private let limit: Int
@@ -29,10 +29,10 @@ final class MailDispatcher: Sendable {
         guard !transfer.isSettled else { return }
         let refusal = self.state.withLock { state -> TransferError? in
             guard !state.isStopping else { return .stopped(transfer.target.origin) }
-            guard state.underWay.count < self.limit else {
-                return .overloaded(transfer.target.origin, underWay: state.underWay.count)
+            guard state.inProgress.count < self.limit else {
+                return .overloaded(transfer.target.origin, inProgress: state.inProgress.count)
             }
-            state.underWay.append(transfer)
+            state.inProgress.append(transfer)
             return nil
         }
         if let refusal { return transfer.settle(.failure(refusal)) }
@@ -41,24 +41,24 @@ final class MailDispatcher: Sendable {
             self.leave(transfer)
         }
         if !isStarted {
-            transfer.settle(.failure(.overloaded(transfer.target.origin, underWay: self.limit)))
+            transfer.settle(.failure(.overloaded(transfer.target.origin, inProgress: self.limit)))
             self.leave(transfer)
         }
     }
 
     func stop() {
-        let underWay = self.state.withLock { state in
+        let inProgress = self.state.withLock { state in
             state.isStopping = true
-            return state.underWay
+            return state.inProgress
         }
-        for transfer in underWay { transfer.stop() }
+        for transfer in inProgress { transfer.stop() }
     }
 
     func waitUntilStopped() async {
         await withCheckedContinuation { continuation in
             let isEmpty = self.state.withLock { state in
-                if !state.underWay.isEmpty { state.farewells.append(continuation) }
-                return state.underWay.isEmpty
+                if !state.inProgress.isEmpty { state.shutdownWaiters.append(continuation) }
+                return state.inProgress.isEmpty
             }
             if isEmpty { continuation.resume() }
         }
@@ -74,12 +74,12 @@ final class MailDispatcher: Sendable {
     }
 
     private func leave(_ transfer: Transfer) {
-        let farewells = self.state.withLock { state -> [CheckedContinuation<Void, Never>] in
-            state.underWay.removeAll { $0 === transfer }
-            guard state.underWay.isEmpty else { return [] }
-            defer { state.farewells = [] }
-            return state.farewells
+        let shutdownWaiters = self.state.withLock { state -> [CheckedContinuation<Void, Never>] in
+            state.inProgress.removeAll { $0 === transfer }
+            guard state.inProgress.isEmpty else { return [] }
+            defer { state.shutdownWaiters = [] }
+            return state.shutdownWaiters
         }
-        for farewell in farewells { farewell.resume() }
+        for farewell in shutdownWaiters { farewell.resume() }
     }
 }

@@ -12,14 +12,14 @@ struct SMTPTranscript: Hashable, Sendable {
 
     private static let startMailInput = 354
     static let authenticated = 235
-    private static let goodbye = 221
+    private static let closingCode = 221
 
     private(set) var replies: [MailReceipt.Reply] = []
     private var unfinished: String?
 
     /// The last complete reply, other than the reply to QUIT.
     var latest: MailReceipt.Reply? {
-        self.replies.last { $0.code != Self.goodbye }
+        self.replies.last { $0.code != Self.closingCode }
     }
 
     /// The answer to the message itself, once there is one.

@@ -42,7 +42,7 @@ package final class TLSConnection: Sendable {
         as identity: Identity? = nil
     ) async throws(TransferError) -> TLSConnection {
         CurlLibrary.initialize()
-        let work = Transfer.Work.handshake(handshake, proving: true)
+        let work = Transfer.Work.handshake(handshake, verifying: true)
         let connection = TLSConnection(Transfer(work, to: try handshake.target(), timeout: handshake.timeout))
         _ = try await connection.perform { connection.connect(as: identity) }
         return connection
@@ -91,7 +91,9 @@ package final class TLSConnection: Sendable {
 
     private func connect(as identity: Identity?) -> Result<[UInt8], TransferError> {
         guard let handle = EasyHandle() else { return .failure(.outOfMemory(self.transfer.target.origin)) }
-        guard handle.prepareToStay(self.transfer, as: identity) else { return .failure(handle.setupFailure()) }
+        guard handle.prepareForOpenConnection(self.transfer, as: identity) else {
+            return .failure(handle.setupFailure())
+        }
         switch handle.outcome(of: unsafe curl_easy_perform(handle.pointer)) {
         case .failure(let error): return .failure(error)
         case .success(let answer):
@@ -170,11 +172,11 @@ package final class TLSConnection: Sendable {
         // Renegotiation can make a read wait for a write, so retry after a short time.
         let socket = unsafe clibcurl_active_socket(handle.pointer)
         var place = pollfd(fd: socket, events: Int16(truncatingIfNeeded: events), revents: 0)
-        _ = unsafe poll(&place, 1, CInt(clamping: min(left, Self.longestPoll)))
+        _ = unsafe poll(&place, 1, CInt(clamping: min(left, Self.maxPollInterval)))
         return nil
     }
 
-    private static let longestPoll = 500
+    private static let maxPollInterval = 500
 
     private func lost(_ reason: String) -> TransferError {
         let origin = self.transfer.target.origin
@@ -195,7 +197,7 @@ package final class TLSConnection: Sendable {
 
 extension EasyHandle {
     /// Prepares a handshake that leaves the connection open.
-    fileprivate func prepareToStay(_ transfer: Transfer, as identity: TLSConnection.Identity?) -> Bool {
+    fileprivate func prepareForOpenConnection(_ transfer: Transfer, as identity: TLSConnection.Identity?) -> Bool {
         guard self.prepare(transfer) else { return false }
         self.set(CURLOPT_FORBID_REUSE, 0)
         if let identity {

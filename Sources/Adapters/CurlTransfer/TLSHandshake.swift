@@ -93,7 +93,7 @@ package struct TLSHandshake: Hashable, Sendable {
     var url: String { "https://\(Self.bracketed(self.name ?? self.address)):\(self.port)/" }
 
     /// The `CONNECT_TO` entry that redirects the connection when the URL names another host.
-    var detour: String? { self.name.map { _ in "::\(Self.bracketed(self.address)):\(self.port)" } }
+    var connectTo: String? { self.name.map { _ in "::\(Self.bracketed(self.address)):\(self.port)" } }
 
     private static func bracketed(_ host: String) -> String { host.contains(":") ? "[\(host)]" : host }
 }

@@ -26,7 +26,7 @@ final class Transfer: Sendable {
     enum Work: Sendable {
         case request(HTTPRequest)
         case mail(MailEnvelope)
-        case handshake(TLSHandshake, proving: Bool)
+        case handshake(TLSHandshake, verifying: Bool)
     }
 
     typealias Outcome = Result<Answer, TransferError>

@@ -19,14 +19,14 @@ final class TransferDriver: Sendable {
     }
 
     @safe private struct Inbox {
-        var errands = PendingWork()
+        var pendingWork = PendingWork()
         /// Whether the thread was already woken.
         ///
         /// One wake-up covers any number of requests.
         var isWoken = false
         /// The multi handle, until the thread is done with it.
         var multi: UnsafeMutableRawPointer?
-        var farewells: [CheckedContinuation<Void, Never>] = []
+        var shutdownWaiters: [CheckedContinuation<Void, Never>] = []
     }
 
     let limits: CurlTransfer.Limits
@@ -48,11 +48,11 @@ final class TransferDriver: Sendable {
     /// Passes a transfer to the thread, or fails it immediately if the queue is full or the thread has stopped.
     func start(_ transfer: Transfer) {
         let refusal = self.inbox.withLock { inbox -> TransferError? in
-            guard !inbox.errands.isStopping else { return .stopped(transfer.target.origin) }
-            guard inbox.errands.arrivals.count < self.limits.waiting else {
-                return .overloaded(transfer.target.origin, waiting: inbox.errands.arrivals.count)
+            guard !inbox.pendingWork.isStopping else { return .stopped(transfer.target.origin) }
+            guard inbox.pendingWork.arrivals.count < self.limits.waiting else {
+                return .overloaded(transfer.target.origin, waiting: inbox.pendingWork.arrivals.count)
             }
-            inbox.errands.arrivals.append(transfer)
+            inbox.pendingWork.arrivals.append(transfer)
             Self.wake(&inbox)
             return nil
         }
@@ -63,14 +63,14 @@ final class TransferDriver: Sendable {
     func abandon(_ transfer: Transfer) {
         self.inbox.withLock { inbox in
             guard unsafe inbox.multi != nil else { return }
-            inbox.errands.departures.append(transfer)
+            inbox.pendingWork.departures.append(transfer)
             Self.wake(&inbox)
         }
     }
 
     func stop() {
         self.inbox.withLock { inbox in
-            inbox.errands.isStopping = true
+            inbox.pendingWork.isStopping = true
             Self.wake(&inbox)
         }
     }
@@ -79,7 +79,7 @@ final class TransferDriver: Sendable {
         await withCheckedContinuation { continuation in
             let isGone = self.inbox.withLock { inbox in
                 let isGone = unsafe inbox.multi == nil
-                if !isGone { inbox.farewells.append(continuation) }
+                if !isGone { inbox.shutdownWaiters.append(continuation) }
                 return isGone
             }
             if isGone { continuation.resume() }
@@ -91,22 +91,22 @@ final class TransferDriver: Sendable {
     /// Only the loop may call this.
     func collect() -> PendingWork {
         self.inbox.withLock { inbox in
-            let errands = inbox.errands
-            inbox.errands.arrivals = []
-            inbox.errands.departures = []
+            let pendingWork = inbox.pendingWork
+            inbox.pendingWork.arrivals = []
+            inbox.pendingWork.departures = []
             inbox.isWoken = false
-            return errands
+            return pendingWork
         }
     }
 
     private func farewell() {
-        let farewells = self.inbox.withLock { inbox in
+        let shutdownWaiters = self.inbox.withLock { inbox in
             if let multi = unsafe inbox.multi { unsafe curl_multi_cleanup(multi) }
             unsafe inbox.multi = nil
-            defer { inbox.farewells = [] }
-            return inbox.farewells
+            defer { inbox.shutdownWaiters = [] }
+            return inbox.shutdownWaiters
         }
-        for farewell in farewells { farewell.resume() }
+        for farewell in shutdownWaiters { farewell.resume() }
     }
 
     /// Writes to the multi handle's own wake-up socket, which libcurl allows from any thread.

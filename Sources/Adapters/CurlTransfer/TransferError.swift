@@ -93,10 +93,10 @@ extension TransferError {
         )
     }
 
-    static func overloaded(_ host: String, underWay: Int) -> Self {
+    static func overloaded(_ host: String, inProgress: Int) -> Self {
         Self(
             .overloaded,
-            "the mail to \(host) was not sent: \(underWay) mails are already in progress",
+            "the mail to \(host) was not sent: \(inProgress) mails are already in progress",
             host: host,
             isRetriable: true
         )

@@ -9,7 +9,7 @@ internal import Glibc
 /// It is confined to that thread.
 @safe final class TransferLoop {
     /// The maximum poll timeout in milliseconds. libcurl's timers shorten it, and no behaviour depends on it.
-    private static let longestPollMilliseconds: Int32 = 1000
+    private static let maxPollMilliseconds: Int32 = 1000
     /// Pause after a failed poll, in milliseconds, so that a broken descriptor cannot occupy the whole processor.
     private static let pauseAfterFailedPollMilliseconds: Int32 = 20
     /// The maximum delay until a queued transfer's timeout is detected.
@@ -32,10 +32,10 @@ internal import Glibc
 
     func run() {
         while true {
-            let errands = self.driver.collect()
-            for transfer in errands.arrivals { self.admit(transfer) }
-            for transfer in errands.departures { self.drop(transfer) }
-            if errands.isStopping { return self.end() }
+            let pendingWork = self.driver.collect()
+            for transfer in pendingWork.arrivals { self.admit(transfer) }
+            for transfer in pendingWork.departures { self.drop(transfer) }
+            if pendingWork.isStopping { return self.end() }
             self.expireWaiting()
             self.startWaiting()
             var running: Int32 = 0
@@ -85,7 +85,7 @@ internal import Glibc
         }
         guard handle.prepare(transfer), unsafe curl_multi_add_handle(self.multi, handle.pointer) == CURLM_OK else {
             transfer.settle(.failure(handle.setupFailure()))
-            handle.forget()
+            handle.discard()
             return self.idle.append(handle)
         }
         self.live[handle.id] = handle
@@ -106,12 +106,12 @@ internal import Glibc
     private func release(_ handle: EasyHandle) {
         self.live.removeValue(forKey: handle.id)
         _ = unsafe curl_multi_remove_handle(self.multi, handle.pointer)
-        handle.forget()
+        handle.discard()
         self.idle.append(handle)
     }
 
     private func sleep() {
-        let longest = self.waiting.isEmpty ? Self.longestPollMilliseconds : Self.waitingSweepMilliseconds
+        let longest = self.waiting.isEmpty ? Self.maxPollMilliseconds : Self.waitingSweepMilliseconds
         if unsafe curl_multi_poll(self.multi, nil, 0, longest, nil) != CURLM_OK {
             _ = poll(nil, 0, Self.pauseAfterFailedPollMilliseconds)
         }

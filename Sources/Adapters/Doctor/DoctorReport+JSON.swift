@@ -22,7 +22,7 @@ extension Finding {
     fileprivate var json: JSON {
         .object([
             JSONMember("subject", .string(self.subject)), JSONMember("grade", .string(self.grade.rawValue)),
-            JSONMember("says", .string(self.says)), JSONMember("cure", self.cure.map { .string($0) } ?? .null),
+            JSONMember("says", .string(self.detail)), JSONMember("cure", self.remedy.map { .string($0) } ?? .null),
         ])
     }
 }
@@ -41,7 +41,7 @@ extension LibraryFinding {
             JSON.object([
                 JSONMember("id", .string(item.defect.id)), JSONMember("state", .string(item.state.rawValue)),
                 JSONMember("what", .string(item.defect.what)),
-                JSONMember("does_not_reach_us_because", item.defect.noHarm.map { .string($0) } ?? .null),
+                JSONMember("does_not_reach_us_because", item.defect.notAffectedReason.map { .string($0) } ?? .null),
             ])
         }
         return .object(
@@ -74,7 +74,7 @@ extension HostFinding {
 
 extension StoreFinding {
     fileprivate var json: JSON {
-        var members = [JSONMember("folder", .string(self.facts.folder))]
+        var members = [JSONMember("folder", .string(self.facts.directory))]
         if case .there(let schema, let runs, let unfinished, let inDoubt) = self.facts.state {
             members += [
                 JSONMember("schema", .int(Int64(schema))), JSONMember("runs", .int(Int64(runs))),
@@ -97,7 +97,7 @@ extension ChannelFacts {
         .object([
             JSONMember("channel", .string(self.name)), JSONMember("kind", .string(self.kind)),
             JSONMember("missing_variables", .array(self.missing.map { .string($0) })),
-            JSONMember("grade", .string(self.finding.grade.rawValue)), JSONMember("says", .string(self.finding.says)),
+            JSONMember("grade", .string(self.finding.grade.rawValue)), JSONMember("says", .string(self.finding.detail)),
         ])
     }
 }

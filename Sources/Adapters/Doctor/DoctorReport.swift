@@ -13,7 +13,7 @@ package struct StoreFacts: Hashable, Sendable {
         case there(schema: Int, runs: Int, unfinished: Int, inDoubt: Int = 0)
     }
 
-    package var folder: String
+    package var directory: String
     package var state: State
     /// The process id of the engine that holds the store.
     package var engine: Int32?
@@ -21,8 +21,9 @@ package struct StoreFacts: Hashable, Sendable {
     /// A description of the active freeze, with its author, time and reason.
     package var freeze: String?
 
-    package init(folder: String, state: State, engine: Int32? = nil, freeBytes: Int64? = nil, freeze: String? = nil) {
-        self.folder = folder
+    package init(directory: String, state: State, engine: Int32? = nil, freeBytes: Int64? = nil, freeze: String? = nil)
+    {
+        self.directory = directory
         self.state = state
         self.engine = engine
         self.freeBytes = freeBytes
@@ -34,7 +35,7 @@ package struct StoreFinding: Hashable, Sendable {
     /// The minimum free space.
     ///
     /// A run with a few thousand records takes a few megabytes, and a full disk stops every run.
-    package static let leastFreeBytes: Int64 = 128 << 20
+    package static let minFreeBytes: Int64 = 128 << 20
 
     package var facts: StoreFacts
     package private(set) var findings: [Finding] = []
@@ -44,36 +45,39 @@ package struct StoreFinding: Hashable, Sendable {
         switch facts.state {
         case .refused(let message): self.findings.append(Finding("store", .wrong, message: message))
         case .missing(let nearest, false):
-            let says = "\(facts.folder) does not exist and cannot be created: \(nearest) is not a writable directory"
-            self.findings.append(Finding("store", .wrong, says, cure: "set another directory in 'store:'"))
+            let detail =
+                "\(facts.directory) does not exist and cannot be created: \(nearest) is not a writable directory"
+            self.findings.append(Finding("store", .wrong, detail, remedy: "set another directory in 'store:'"))
         case .missing(_, true):
-            self.findings.append(Finding("store", .note, "\(facts.folder) will be created when the first run starts"))
+            self.findings.append(
+                Finding("store", .note, "\(facts.directory) will be created when the first run starts")
+            )
         case .there(_, _, let unfinished, let inDoubt):
             if inDoubt > 0 {
                 let what = inDoubt == 1 ? "a run has" : "\(inDoubt) runs have"
-                let cure =
+                let remedy =
                     "list them with 'selfheal runs', check the hosts, then record the result with 'selfheal "
                     + "settle RUN STEP'"
-                self.findings.append(Finding("store", .wrong, "\(what) ended with a command in doubt", cure: cure))
+                self.findings.append(Finding("store", .wrong, "\(what) ended with a command in doubt", remedy: remedy))
             }
             if unfinished > 0, facts.engine == nil {
                 let what = unfinished == 1 ? "a run is unfinished" : "\(unfinished) runs are unfinished"
-                let cure = "continue with 'selfheal resume', or stop with 'selfheal cancel RUN'"
-                self.findings.append(Finding("store", .wrong, "\(what), and no engine is running", cure: cure))
+                let remedy = "continue with 'selfheal resume', or stop with 'selfheal cancel RUN'"
+                self.findings.append(Finding("store", .wrong, "\(what), and no engine is running", remedy: remedy))
             }
         }
         if let freeze = facts.freeze {
-            let says = "\(freeze); commands that change anything are refused"
-            self.findings.append(Finding("store", .note, says, cure: "run 'selfheal unfreeze' to lift the freeze"))
+            let detail = "\(freeze); commands that change anything are refused"
+            self.findings.append(Finding("store", .note, detail, remedy: "run 'selfheal unfreeze' to lift the freeze"))
         }
         guard let free = facts.freeBytes else {
             self.findings.append(Finding("store", .unknown, "the free disk space could not be determined"))
             return
         }
-        if free < Self.leastFreeBytes {
-            let says = "only \(ByteCount.text(free)) are free for \(facts.folder), and a full disk stops every run"
-            let cure = "free at least \(ByteCount.text(Self.leastFreeBytes))"
-            self.findings.append(Finding("store", .wrong, says, cure: cure))
+        if free < Self.minFreeBytes {
+            let detail = "only \(ByteCount.text(free)) are free for \(facts.directory), and a full disk stops every run"
+            let remedy = "free at least \(ByteCount.text(Self.minFreeBytes))"
+            self.findings.append(Finding("store", .wrong, detail, remedy: remedy))
         }
     }
 
@@ -120,12 +124,12 @@ package struct ChannelFacts: Hashable, Sendable {
             return self.check ?? Finding(self.name, .unknown, "the channel was not checked")
         }
         let names = self.missing.map { "'\($0)'" }.joined(separator: ", ")
-        let cure = "export it before starting selfheal; under systemd, use 'EnvironmentFile='"
+        let remedy = "export it before starting selfheal; under systemd, use 'EnvironmentFile='"
         return Finding(
             self.name,
             .wrong,
             "\(names) is not set in the environment, so this channel cannot send notifications",
-            cure: cure
+            remedy: remedy
         )
     }
 }

@@ -21,14 +21,14 @@ package struct Finding: Hashable, Sendable {
     /// A host, a library, a channel, or the store.
     package var subject: String
     package var grade: Grade
-    package var says: String
-    package var cure: String?
+    package var detail: String
+    package var remedy: String?
 
-    package init(_ subject: String, _ grade: Grade, _ says: String, cure: String? = nil) {
+    package init(_ subject: String, _ grade: Grade, _ detail: String, remedy: String? = nil) {
         self.subject = subject
         self.grade = grade
-        self.says = says
-        self.cure = cure
+        self.detail = detail
+        self.remedy = remedy
     }
 
     /// Creates a finding from an error message of the form `problem; fix`.
@@ -37,7 +37,7 @@ package struct Finding: Hashable, Sendable {
             self.init(subject, grade, message)
             return
         }
-        let cure = message[message.index(after: end)...].drop { $0 == " " }
-        self.init(subject, grade, String(message[..<end]), cure: cure.isEmpty ? nil : String(cure))
+        let remedy = message[message.index(after: end)...].drop { $0 == " " }
+        self.init(subject, grade, String(message[..<end]), remedy: remedy.isEmpty ? nil : String(remedy))
     }
 }

@@ -34,7 +34,7 @@ package struct HostFacts: Hashable, Sendable {
         /// A check failed.
         ///
         /// Those in `passed` succeeded, and the others are unknown.
-        case stopped(at: HostCheck, passed: [HostCheck], says: String)
+        case stopped(at: HostCheck, passed: [HostCheck], detail: String)
         case answered(HostAnswer)
     }
 
@@ -53,13 +53,13 @@ package struct HostAnswer: Hashable, Sendable {
     /// The reason that a command with a receipt would be refused, and the check that it belongs to.
     package var refusal: HostRefusal?
     /// The receipt directory, and its nearest existing ancestor.
-    package var folder: String
+    package var directory: String
     package var nearest: String
     package var isWritable: Bool
     package var freeKibibytes: Int64?
-    /// How far the host's clock is ahead of ours, give or take `secondsUnsure`.
+    /// How far the host's clock is ahead of ours, give or take `secondsUncertainty`.
     package var secondsAhead: Double?
-    package var secondsUnsure: Double
+    package var secondsUncertainty: Double
     package var took: Milliseconds
     /// The user that `become` switched to; `nil` for the login user.
     package var user: String?
@@ -69,33 +69,33 @@ package struct HostAnswer: Hashable, Sendable {
     package init(
         shell: String,
         refusal: HostRefusal? = nil,
-        folder: String,
+        directory: String,
         nearest: String,
         isWritable: Bool,
         freeKibibytes: Int64?,
         secondsAhead: Double?,
-        secondsUnsure: Double,
+        secondsUncertainty: Double,
         took: Milliseconds
     ) {
         self.shell = shell
         self.refusal = refusal
-        self.folder = folder
+        self.directory = directory
         self.nearest = nearest
         self.isWritable = isWritable
         self.freeKibibytes = freeKibibytes
         self.secondsAhead = secondsAhead
-        self.secondsUnsure = secondsUnsure
+        self.secondsUncertainty = secondsUncertainty
         self.took = took
     }
 }
 
 package struct HostRefusal: Hashable, Sendable {
     package var check: HostCheck
-    package var says: String
+    package var detail: String
 
-    package init(_ check: HostCheck, _ says: String) {
+    package init(_ check: HostCheck, _ detail: String) {
         self.check = check
-        self.says = says
+        self.detail = detail
     }
 }
 
@@ -104,11 +104,11 @@ package enum HostLimits {
     /// The minimum free space.
     ///
     /// Receipts are small, but up to a megabyte of each output stream is kept beside them.
-    package static let leastFreeKibibytes: Int64 = 64 << 10
+    package static let minFreeKibibytes: Int64 = 64 << 10
     /// The maximum clock skew.
     ///
     /// Our guarantees do not depend on a host's clock, but its logs and certificates do.
-    package static let mostSecondsAside = 10.0
+    package static let maxClockSkewSeconds = 10.0
 }
 
 /// The findings for one host, by check.
@@ -133,9 +133,9 @@ package struct HostFinding: Hashable, Sendable {
             ]
         case .notAsked(let limit):
             self.findings = [
-                Finding(facts.node, .unknown, "not checked: the timeout of \(limit) expired", cure: "raise --timeout")
+                Finding(facts.node, .unknown, "not checked: the timeout of \(limit) expired", remedy: "raise --timeout")
             ]
-        case .stopped(let check, let passed, let says): self.stop(at: check, passed, says)
+        case .stopped(let check, let passed, let detail): self.stop(at: check, passed, detail)
         case .answered(let answer): self.judge(answer)
         }
     }
@@ -144,11 +144,11 @@ package struct HostFinding: Hashable, Sendable {
         self.findings.map(\.grade).max() ?? .fine
     }
 
-    private mutating func stop(at check: HostCheck, _ passed: [HostCheck], _ says: String) {
+    private mutating func stop(at check: HostCheck, _ passed: [HostCheck], _ detail: String) {
         for earlier in passed {
             self.marks[earlier] = Mark(grade: .fine, word: "ok")
         }
-        self.add(check, .wrong, "NO", Finding(self.node, .wrong, message: says))
+        self.add(check, .wrong, "NO", Finding(self.node, .wrong, message: detail))
     }
 
     private mutating func add(_ check: HostCheck, _ grade: Grade, _ word: String, _ finding: Finding? = nil) {
@@ -165,37 +165,37 @@ package struct HostFinding: Hashable, Sendable {
         }
         self.judgeClock(answer)
         if let directory = answer.unreadableDirectory {
-            let says = "\(Self.user(of: answer)) cannot read \(directory), so 'disk_epoch' probes will be unknown"
-            let cure = "set 'become' to the user that owns ZooKeeper's data, or grant read access"
-            self.findings.append(Finding(self.node, .wrong, says, cure: cure))
+            let detail = "\(Self.user(of: answer)) cannot read \(directory), so 'disk_epoch' probes will be unknown"
+            let remedy = "set 'become' to the user that owns ZooKeeper's data, or grant read access"
+            self.findings.append(Finding(self.node, .wrong, detail, remedy: remedy))
         }
         if let refusal = answer.refusal {
             if refusal.check == .needs {
                 self.add(.shell, .fine, Self.program(answer.shell))
             }
-            self.add(refusal.check, .wrong, "NO", Finding(self.node, .wrong, message: refusal.says))
+            self.add(refusal.check, .wrong, "NO", Finding(self.node, .wrong, message: refusal.detail))
             return
         }
         self.add(.shell, .fine, Self.program(answer.shell))
         self.add(.needs, .fine, "ok")
-        self.judgeFolder(answer)
+        self.checkDirectory(answer)
         self.judgeSpace(answer)
     }
 
-    private mutating func judgeFolder(_ answer: HostAnswer) {
+    private mutating func checkDirectory(_ answer: HostAnswer) {
         guard !answer.isWritable else {
-            self.add(.receipts, .fine, answer.nearest == answer.folder ? "ok" : "not yet")
+            self.add(.receipts, .fine, answer.nearest == answer.directory ? "ok" : "not yet")
             return
         }
-        let says =
-            answer.nearest == answer.folder
-            ? "the receipt directory \(answer.folder) is not writable"
-            : "the receipt directory \(answer.folder) cannot be created: \(answer.nearest) is not a writable "
+        let detail =
+            answer.nearest == answer.directory
+            ? "the receipt directory \(answer.directory) is not writable"
+            : "the receipt directory \(answer.directory) cannot be created: \(answer.nearest) is not a writable "
                 + "directory"
-        let cure =
+        let remedy =
             "every command would be refused; make \(answer.nearest) writable for \(Self.user(of: answer)), or "
             + "move it away"
-        self.add(.receipts, .wrong, "NO", Finding(self.node, .wrong, says, cure: cure))
+        self.add(.receipts, .wrong, "NO", Finding(self.node, .wrong, detail, remedy: remedy))
     }
 
     private mutating func judgeSpace(_ answer: HostAnswer) {
@@ -205,16 +205,16 @@ package struct HostFinding: Hashable, Sendable {
             return
         }
         let word = ByteCount.text(free << 10)
-        guard free < HostLimits.leastFreeKibibytes else {
+        guard free < HostLimits.minFreeKibibytes else {
             self.add(.space, .fine, word)
             return
         }
-        let least = ByteCount.text(HostLimits.leastFreeKibibytes << 10)
+        let least = ByteCount.text(HostLimits.minFreeKibibytes << 10)
         let finding = Finding(
             self.node,
             .wrong,
             "only \(word) are free at \(answer.nearest), and commands may need \(least) for receipts and output",
-            cure: "free space on that disk"
+            remedy: "free space on that disk"
         )
         self.add(.space, .wrong, word, finding)
     }
@@ -225,9 +225,9 @@ package struct HostFinding: Hashable, Sendable {
             return
         }
         let aside = abs(ahead)
-        let isCertain = aside > answer.secondsUnsure
+        let isCertain = aside > answer.secondsUncertainty
         let word = isCertain ? "\(ahead < 0 ? "-" : "+")\(Milliseconds(Int64(aside * 1_000)).rounded)" : "ok"
-        guard aside - answer.secondsUnsure > HostLimits.mostSecondsAside else {
+        guard aside - answer.secondsUncertainty > HostLimits.maxClockSkewSeconds else {
             self.add(.clock, .fine, word)
             return
         }
@@ -235,7 +235,7 @@ package struct HostFinding: Hashable, Sendable {
             self.node,
             .wrong,
             "its clock is \(Milliseconds(Int64(aside * 1_000)).rounded) \(ahead < 0 ? "behind" : "ahead of") this machine's",
-            cure: "Selfheal does not depend on it, but logs and certificates do; check 'timedatectl' on both machines"
+            remedy: "Selfheal does not depend on it, but logs and certificates do; check 'timedatectl' on both machines"
         )
         self.add(.clock, .wrong, word, finding)
     }

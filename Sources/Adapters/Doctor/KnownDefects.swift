@@ -23,7 +23,7 @@ package struct KnownDefect: Hashable, Sendable {
     /// The first Debian 12 package revision with the fix, or `nil` if none is known.
     package var debian12: DebianVersion?
     /// The reason that the defect does not affect Selfheal, if it does not.
-    package var noHarm: String?
+    package var notAffectedReason: String?
 
     /// Returns whether a library has this defect.
     ///
@@ -43,7 +43,7 @@ package struct KnownDefect: Hashable, Sendable {
             return .fixed
         }
         // A defect that does not affect us needs no exact answer.
-        return self.noHarm == nil ? .unknown : .open
+        return self.notAffectedReason == nil ? .unknown : .open
     }
 }
 
@@ -144,7 +144,7 @@ extension KnownDefect {
             since: "7.20.0",
             fixedIn: ["8.14.2", "8.16.1"],
             fixedSince: "8.20.0",
-            noHarm: "each mail uses its own connection"
+            notAffectedReason: "each mail uses its own connection"
         ),
     ]
 
@@ -187,7 +187,7 @@ extension KnownDefect {
             since: "3.7.0",
             fixedIn: [],
             fixedSince: "3.51.3",
-            noHarm: "only one connection writes and checkpoints the store"
+            notAffectedReason: "only one connection writes and checkpoints the store"
         ),
         // sqlite.org, release notes of 3.50.2.
         KnownDefect(

@@ -78,10 +78,15 @@ package struct LibraryFinding: Hashable, Sendable {
         guard let version = self.facts.version else {
             return Finding(name, .unknown, "its version could not be determined")
         }
-        let open = self.defects.filter { $0.state == .open && $0.defect.noHarm == nil }
+        let open = self.defects.filter { $0.state == .open && $0.defect.notAffectedReason == nil }
         if !open.isEmpty {
             let what = open.map { "\($0.defect.id): \($0.defect.what)" }.joined(separator: "; ")
-            return Finding(name, .wrong, "\(version) has known defects (\(what))", cure: self.cure(open.map(\.defect)))
+            return Finding(
+                name,
+                .wrong,
+                "\(version) has known defects (\(what))",
+                remedy: self.remedy(open.map(\.defect))
+            )
         }
         let unknown = self.defects.filter { $0.state == .unknown }
         if !unknown.isEmpty {
@@ -90,7 +95,7 @@ package struct LibraryFinding: Hashable, Sendable {
                 name,
                 .unknown,
                 "it is unknown whether \(ids) is fixed: \(self.whyUnknown(version))",
-                cure: "check with the library's vendor"
+                remedy: "check with the library's vendor"
             )
         }
         let harmless = self.defects.filter { $0.state == .open }
@@ -98,7 +103,7 @@ package struct LibraryFinding: Hashable, Sendable {
             return Finding(
                 name,
                 .note,
-                "\(first.defect.id) is not fixed, but does not affect Selfheal: \(first.defect.noHarm ?? "")"
+                "\(first.defect.id) is not fixed, but does not affect Selfheal: \(first.defect.notAffectedReason ?? "")"
             )
         }
         return Finding(name, .fine, "all \(self.defects.count) known defects are fixed")
@@ -113,7 +118,7 @@ package struct LibraryFinding: Hashable, Sendable {
         }
     }
 
-    private func cure(_ open: [KnownDefect]) -> String {
+    private func remedy(_ open: [KnownDefect]) -> String {
         if case .debian(let name, _) = self.facts.package, let newest = open.compactMap(\.debian12).max() {
             return "upgrade it to \(newest) or later: apt-get update && apt-get install --only-upgrade \(name)"
         }

@@ -41,18 +41,18 @@ package enum ClusterIDCheck {
     private static func finding(for answer: ZooKeeperAnswers.ClusterID?, _ inventory: Inventory) -> Finding? {
         switch answer {
         case .found(let id) where inventory.clusterID.isEmpty:
-            let says = "the configuration has no cluster.id, so the ZooKeeper runbooks cannot validate a repair"
-            return Finding("zookeeper", .note, says, cure: "set cluster.id to \(id)")
+            let detail = "the configuration has no cluster.id, so the ZooKeeper runbooks cannot validate a repair"
+            return Finding("zookeeper", .note, detail, remedy: "set cluster.id to \(id)")
         case .found(let id) where id != inventory.clusterID:
-            let says = "the ensemble holds the cluster id \(id), but cluster.id is \(inventory.clusterID)"
-            return Finding("zookeeper", .wrong, says, cure: "check cluster.id and cluster.zookeeper_chroot")
+            let detail = "the ensemble holds the cluster id \(id), but cluster.id is \(inventory.clusterID)"
+            return Finding("zookeeper", .wrong, detail, remedy: "check cluster.id and cluster.zookeeper_chroot")
         case .found: return Finding("zookeeper", .fine, "the ensemble holds the configured cluster id")
         case .absent(let missing):
             // An ensemble that Kafka does not use has no cluster id.
             let isForKafka =
                 missing.foundUnder != nil || !missing.chroot.isEmpty || !inventory.clusterID.isEmpty
                 || inventory.nodes.contains { $0.has(.kafkaBroker) }
-            return Finding("zookeeper", isForKafka ? .wrong : .note, missing.summary, cure: missing.fix)
+            return Finding("zookeeper", isForKafka ? .wrong : .note, missing.summary, remedy: missing.fix)
         case .failed, nil: return nil
         }
     }

@@ -29,7 +29,7 @@ package enum CredentialCheck {
         mustBePrivate: Bool = false
     ) -> [Finding] {
         var findings = files.compactMap { $0 }.filter { access($0, R_OK) != 0 }.map { path in
-            Finding(subject, .wrong, "the file '\(path)' cannot be read", cure: "correct the path or its permissions")
+            Finding(subject, .wrong, "the file '\(path)' cannot be read", remedy: "correct the path or its permissions")
         }
         guard let secret else {
             return findings

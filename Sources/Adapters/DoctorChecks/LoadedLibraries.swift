@@ -8,7 +8,7 @@ import SystemPackage
 /// Finds this process's library files, and asks the package manager which packages own them.
 package struct LoadedLibraries: Sendable {
     /// The timeout for one package manager query.
-    private static let patience = Duration.seconds(20)
+    private static let timeLimit = Duration.seconds(20)
     private static let answerLimit = 64 << 10
 
     /// The files that are mapped into this process.
@@ -71,7 +71,7 @@ package struct LoadedLibraries: Sendable {
                 return result?.standardOutput
             }
             group.addTask {
-                try? await Task.sleep(for: Self.patience, clock: .continuous)
+                try? await Task.sleep(for: Self.timeLimit, clock: .continuous)
                 return nil
             }
             defer { group.cancelAll() }

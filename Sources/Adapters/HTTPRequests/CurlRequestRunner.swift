@@ -20,7 +20,7 @@ package final class CurlRequestRunner: RequestRunner {
     package static let keyHeader = "Idempotency-Key"
 
     private struct State {
-        var underWay: [EffectID: Task<CommandReport, Never>] = [:]
+        var inProgress: [EffectID: Task<CommandReport, Never>] = [:]
         /// The stopped requests, including those that have not started yet, because tasks start in any order.
         var stopped: Set<EffectID> = []
     }
@@ -55,7 +55,7 @@ package final class CurlRequestRunner: RequestRunner {
     package func stop(_ effect: EffectID) async -> Bool {
         let task = self.state.withLock { state in
             state.stopped.insert(effect)
-            return state.underWay[effect]
+            return state.inProgress[effect]
         }
         task?.cancel()
         return task != nil
@@ -83,7 +83,7 @@ package final class CurlRequestRunner: RequestRunner {
             }
         }
         let isStoppedAlready = self.state.withLock { state in
-            state.underWay[act.effect] = task
+            state.inProgress[act.effect] = task
             return state.stopped.contains(act.effect)
         }
         if isStoppedAlready {
@@ -95,7 +95,7 @@ package final class CurlRequestRunner: RequestRunner {
             task.cancel()
         }
         let wasStopped = self.state.withLock { state in
-            state.underWay[act.effect] = nil
+            state.inProgress[act.effect] = nil
             return state.stopped.remove(act.effect) != nil
         }
         return RunSecrets(masking: used).mask(wasStopped ? Self.stopped(report) : report)
@@ -127,7 +127,7 @@ package final class CurlRequestRunner: RequestRunner {
 
     private static func report(_ error: TransferError, of act: Action, isRepeated: Bool) -> CommandReport {
         // A request that is harmless to repeat is never in doubt.
-        guard act.effectClass.changesTheWorld, act.repeating != .safe else {
+        guard act.effectClass.isMutating, act.repeating != .safe else {
             if error.code == .timedOut {
                 return CommandReport(.timedOut)
             }

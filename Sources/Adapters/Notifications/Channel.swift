@@ -64,7 +64,7 @@ extension ChannelFailure {
         let words = Self.words(of: response, without: secrets)
         let retryAfter = response.retryAfter(at: unixSeconds)
         self.init(
-            message: "\(host) responded with \(response.status)\(words); \(Self.cure(for: response.status))",
+            message: "\(host) responded with \(response.status)\(words); \(Self.remedy(for: response.status))",
             isRetriable: Self.isTemporary(response.status),
             retryAfter: retryAfter,
             isRateLimit: response.status == 429 || retryAfter != nil
@@ -78,7 +78,7 @@ extension ChannelFailure {
         }
     }
 
-    private static func cure(for status: Int) -> String {
+    private static func remedy(for status: Int) -> String {
         switch status {
         case 300...399: "redirects are not followed, so configure the final URL"
         case 401, 403: "check the token or the URL"

@@ -14,7 +14,7 @@ package struct ChannelNotifier: Notifier {
         self.service = service
     }
 
-    package func tell(_ notice: RunCore.Notice, of binding: RunBinding, at moment: Instant) async -> [Delivery] {
+    package func notify(_ notice: RunCore.Notice, of binding: RunBinding, at moment: Instant) async -> [Delivery] {
         let message = Notifications.Notice(
             id: notice.id.text,
             run: binding.run.text,

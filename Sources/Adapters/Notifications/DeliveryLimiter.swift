@@ -14,7 +14,7 @@ final class DeliveryLimiter: Sendable {
 
     enum Entrance: Hashable, Sendable {
         case entered
-        case turnedAway
+        case rejected
         case timedOut
         case cancelled
     }
@@ -27,7 +27,7 @@ final class DeliveryLimiter: Sendable {
     private struct State {
         var free = DeliveryLimiter.limit
         /// The number of deliveries that are queued or about to be.
-        var inLine = 0
+        var queued = 0
         var waiters: [Waiter] = []
         /// The waiters that were cancelled before they joined the queue.
         var cancelled: Set<Int> = []
@@ -39,26 +39,26 @@ final class DeliveryLimiter: Sendable {
     /// Acquires a slot, waiting for at most `patience`.
     ///
     /// A caller that gets ``Entrance/entered`` must call ``leave()``.
-    func enter<C: Clock<Duration>>(patience: Duration, clock: C) async -> Entrance {
+    func enter<C: Clock<Duration>>(timeLimit: Duration, clock: C) async -> Entrance {
         let isFree = self.state.withLock { state -> Bool? in
             if state.free > 0 {
                 state.free -= 1
                 return true
             }
-            guard state.inLine < Self.waitingLimit else { return nil }
-            state.inLine += 1
+            guard state.queued < Self.waitingLimit else { return nil }
+            state.queued += 1
             return false
         }
         switch isFree {
         case true?: return .entered
-        case nil: return .turnedAway
+        case nil: return .rejected
         case false?: break
         }
-        defer { self.state.withLock { $0.inLine -= 1 } }
+        defer { self.state.withLock { $0.queued -= 1 } }
         return await withTaskGroup(of: Entrance.self) { group in
             group.addTask { await self.wait() ? .entered : .cancelled }
             group.addTask {
-                try? await clock.sleep(for: patience)
+                try? await clock.sleep(for: timeLimit)
                 return .timedOut
             }
             let first = await group.next() ?? .cancelled

@@ -20,7 +20,7 @@ struct FileChannel: Channel {
     }
 
     func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
-        let line = notice.presentable.json.bytes + [UInt8(ascii: "\n")]
+        let line = notice.sanitized.json.bytes + [UInt8(ascii: "\n")]
         let path = self.path
         let failure: ChannelFailure? = await withCheckedContinuation { continuation in
             self.queue.async {

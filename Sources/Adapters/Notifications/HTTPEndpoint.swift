@@ -8,7 +8,7 @@ internal import RunVocabulary
 /// The receiver of a webhook or Slack channel: its URL, authentication, CA and proxy.
 struct HTTPEndpoint: Sendable {
     /// Shorter parts of a secret are not masked on their own, because they occur in ordinary text.
-    private static let shortestSecretPart = 4
+    private static let minSecretPartLength = 4
 
     private let configuration: ChannelConfiguration.Webhook
     private let transfer: CurlTransfer
@@ -109,6 +109,6 @@ struct HTTPEndpoint: Sendable {
             }
         }
         let password = [self.configuration.credentials?.password.reveal()].compactMap { $0 }
-        return (urls + values + password + parts.filter { $0.count >= Self.shortestSecretPart }).map { Secret($0) }
+        return (urls + values + password + parts.filter { $0.count >= Self.minSecretPartLength }).map { Secret($0) }
     }
 }

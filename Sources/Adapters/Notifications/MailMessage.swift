@@ -12,7 +12,7 @@ struct MailMessage: Hashable, Sendable {
 
     init(_ notice: Notice, from sender: MailAddress, to recipients: [MailAddress]) {
         let (noticeID, runID) = (notice.id, notice.run)
-        let notice = notice.presentable
+        let notice = notice.sanitized
         let severity = notice.severity.rawValue
         var head = "From: \(sender.headerText)\r\n"
         head += "To: \(recipients.map(\.headerText).joined(separator: ",\r\n "))\r\n"

@@ -74,7 +74,7 @@ package struct Notice: Hashable, Sendable {
 
 extension Notice {
     /// A sanitized copy that is safe for readers, terminals and protocols.
-    package var presentable: Notice {
+    package var sanitized: Notice {
         var notice = self
         notice.id = SanitizedText.line(self.id, limit: Self.nameLimit)
         notice.run = SanitizedText.line(self.run, limit: Self.nameLimit)

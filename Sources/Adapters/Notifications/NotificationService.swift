@@ -53,28 +53,28 @@ package struct NotificationService: Sendable {
         /// The total time for all attempts and the pauses between them.
         package var budget: Duration
         /// Additional time for queueing and for the receiver's rate limit.
-        package var longestWait: Duration
+        package var maxWait: Duration
         /// The timeout of one attempt, limited by the remaining budget.
         package var attemptTimeout: Duration
-        /// The first backoff delay, which doubles with each attempt up to `longestPause`.
+        /// The first backoff delay, which doubles with each attempt up to `maxPause`.
         package var firstPause: Duration
-        package var longestPause: Duration
+        package var maxPause: Duration
 
         package init(
             attempts: Int = 3,
             budget: Duration = .seconds(30),
-            longestWait: Duration = .seconds(120),
+            maxWait: Duration = .seconds(120),
             attemptTimeout: Duration = .seconds(10),
             firstPause: Duration = .seconds(1),
-            longestPause: Duration = .seconds(10)
+            maxPause: Duration = .seconds(10)
         ) {
             precondition(attempts > 0 && budget > .zero && attemptTimeout > .zero)
             self.attempts = attempts
             self.budget = budget
-            self.longestWait = longestWait
+            self.maxWait = maxWait
             self.attemptTimeout = attemptTimeout
             self.firstPause = firstPause
-            self.longestPause = longestPause
+            self.maxPause = maxPause
         }
     }
 
@@ -119,14 +119,14 @@ package struct NotificationService: Sendable {
         }
         let started = clock.now
         let noTime = DeliveryReport.Outcome.failed(
-            "the channel was busy for \(self.policy.longestWait); check why it is slow"
+            "the channel was busy for \(self.policy.maxWait); check why it is slow"
         )
         var report = DeliveryReport(channel: name, outcome: noTime, attempts: 0, duration: .zero)
-        switch await entry.places.enter(patience: self.policy.longestWait, clock: clock) {
+        switch await entry.places.enter(timeLimit: self.policy.maxWait, clock: clock) {
         case .entered:
             await self.attempt(notice, by: entry, since: started, clock: clock, &report)
             entry.places.leave()
-        case .turnedAway:
+        case .rejected:
             report.outcome = .failed(
                 "\(DeliveryLimiter.waitingLimit) notifications are already queued for this channel; check "
                     + "why it is slow"
@@ -149,7 +149,7 @@ package struct NotificationService: Sendable {
     ) async {
         var channel = entry.channel
         var pause = self.policy.firstPause
-        var waited = min(started.duration(to: clock.now), self.policy.longestWait)
+        var waited = min(started.duration(to: clock.now), self.policy.maxWait)
         var failures = 0
         var last: ChannelFailure?
         /// The report if no later attempt succeeds; a mail that some recipients have counts as delivered.
@@ -158,10 +158,10 @@ package struct NotificationService: Sendable {
             let isPartial = last?.refusedRecipients.isEmpty == false
             (report.outcome, report.remark) = isPartial ? (.delivered, text) : (.failed(text), nil)
         }
-        let tooLong = "the rate limit would delay the notification by more than \(self.policy.longestWait)"
+        let tooLong = "the rate limit would delay the notification by more than \(self.policy.maxWait)"
         while true {
             while let wait = entry.pacer.takeTurn(at: self.uptime(), interval: channel.interval) {
-                guard waited + wait <= self.policy.longestWait else { return giveUp(tooLong) }
+                guard waited + wait <= self.policy.maxWait else { return giveUp(tooLong) }
                 guard (try? await clock.sleep(for: wait)) != nil else {
                     return giveUp("cancelled while waiting to send")
                 }
@@ -183,7 +183,7 @@ package struct NotificationService: Sendable {
                 guard error.isRetriable, !error.isCancellation, failures < self.policy.attempts else { return giveUp() }
                 let wait = max(pause, error.retryAfter ?? .zero)
                 if error.isRateLimit {
-                    guard waited + wait <= self.policy.longestWait else { return giveUp(tooLong) }
+                    guard waited + wait <= self.policy.maxWait else { return giveUp(tooLong) }
                     entry.pacer.hold(until: self.uptime() + wait)
                 } else {
                     guard clock.now.advanced(by: wait) < end else {
@@ -194,7 +194,7 @@ package struct NotificationService: Sendable {
                     }
                 }
                 channel = channel.retrying(after: error)
-                pause = min(pause * 2, self.policy.longestPause)
+                pause = min(pause * 2, self.policy.maxPause)
             }
         }
     }

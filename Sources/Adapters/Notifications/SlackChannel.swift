@@ -28,7 +28,7 @@ struct SlackChannel: Channel {
     }
 
     func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
-        let text = Self.escaped(notice.presentable.plainText)
+        let text = Self.escaped(notice.sanitized.plainText)
         try await self.endpoint.post(JSON.object([JSONMember("text", .string(text))]).bytes, timeout: timeout)
         return nil
     }

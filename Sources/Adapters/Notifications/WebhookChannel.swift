@@ -24,7 +24,7 @@ struct WebhookChannel: Channel {
     }
 
     func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
-        let body = notice.presentable.json.bytes
+        let body = notice.sanitized.json.bytes
         var headers = [HTTPHeader("Idempotency-Key", notice.deliveryKey)]
         if let signingKey = self.signingKey {
             let unixSeconds = self.endpoint.unixSeconds

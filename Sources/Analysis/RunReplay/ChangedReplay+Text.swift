@@ -12,7 +12,7 @@ extension ChangedReplay {
 
     package func text(isBrief: Bool = false) -> String {
         let source = self.binding.plan.source
-        guard let parting = self.parting else {
+        guard let divergence = self.divergence else {
             let end = self.outcome.map { "both end as \($0.rawValue)" } ?? "neither has ended"
             return "\(source) makes the same decisions in all \(self.together.count) records; \(end)"
         }
@@ -20,7 +20,7 @@ extension ChangedReplay {
         if !lines.isEmpty {
             lines.append("")
         }
-        lines += self.partingLines(parting)
+        lines += self.partingLines(divergence)
         lines += ["", "continuing with \(source), using the recorded results"]
         lines += self.further.lines(isBrief: isBrief)
         lines += [""] + self.assumptions.map { "assumed: \($0)" }
@@ -31,14 +31,14 @@ extension ChangedReplay {
         return (lines + [self.verdict]).joined(separator: "\n")
     }
 
-    private func partingLines(_ parting: Divergence) -> [String] {
-        let record = parting.record.map { ", at record \($0)" } ?? ""
-        var lines = ["the runs diverge at \(parting.at.label)\(record)"]
-        if let reason = parting.reason {
+    private func partingLines(_ divergence: Divergence) -> [String] {
+        let record = divergence.record.map { ", at record \($0)" } ?? ""
+        var lines = ["the runs diverge at \(divergence.at.label)\(record)"]
+        if let reason = divergence.reason {
             lines.append("  \(reason)")
         }
-        lines += self.lines("recorded", parting.recorded, self.recording.binding.plan)
-        lines += self.lines("changed", parting.changed, self.binding.plan)
+        lines += self.lines("recorded", divergence.recorded, self.recording.binding.plan)
+        lines += self.lines("changed", divergence.changed, self.binding.plan)
         return lines
     }
 
@@ -71,10 +71,10 @@ extension ChangedReplay {
             JSONMember("run", .string(self.recording.binding.run.text)),
             JSONMember("runbook", .string(self.recording.binding.plan.runbook)),
             JSONMember("with", .string(self.binding.plan.source)),
-            JSONMember("same", .bool(self.parting == nil)),
+            JSONMember("same", .bool(self.divergence == nil)),
             JSONMember("recorded_outcome", self.recording.outcome.map { .string($0) } ?? .null),
             JSONMember("outcome", self.outcome.map { .string($0.rawValue) } ?? .null),
-            JSONMember("parting", self.parting.map { self.json($0) } ?? .null),
+            JSONMember("parting", self.divergence.map { self.json($0) } ?? .null),
             JSONMember("together", .array(self.together.map(\.json))),
             JSONMember("further", .array(self.further.map(\.json))),
             JSONMember("assumptions", .array(self.assumptions.map { .string($0) })),
@@ -94,13 +94,13 @@ extension ChangedReplay {
         ])
     }
 
-    private func json(_ parting: Divergence) -> JSON {
+    private func json(_ divergence: Divergence) -> JSON {
         .object([
-            JSONMember("since_start_ms", .int(parting.at.count)),
-            JSONMember("record", parting.record.map { .int(Int64($0)) } ?? .null),
-            JSONMember("reason", parting.reason.map { .string($0) } ?? .null),
-            JSONMember("recorded", .array(parting.recorded.map(\.json))),
-            JSONMember("changed", .array(parting.changed.map(\.json))),
+            JSONMember("since_start_ms", .int(divergence.at.count)),
+            JSONMember("record", divergence.record.map { .int(Int64($0)) } ?? .null),
+            JSONMember("reason", divergence.reason.map { .string($0) } ?? .null),
+            JSONMember("recorded", .array(divergence.recorded.map(\.json))),
+            JSONMember("changed", .array(divergence.changed.map(\.json))),
         ])
     }
 }

@@ -33,7 +33,7 @@ package struct ChangedReplay: Sendable {
     /// The records that both handled identically.
     package internal(set) var together: [ReplayStep] = []
     /// `nil` if they never diverge.
-    package internal(set) var parting: Divergence?
+    package internal(set) var divergence: Divergence?
     /// The changed runbook's steps after the divergence.
     package internal(set) var further: [ReplayStep] = []
     package internal(set) var gaps: [Gap] = []
@@ -61,10 +61,10 @@ package struct ChangedReplay: Sendable {
             self.together.append(step)
         }
         self.machine = walk.changed
-        guard let parting = walk.parting else {
+        guard let divergence = walk.divergence else {
             return
         }
-        self.parting = parting
+        self.divergence = divergence
         var onward = DivergedReplay(from: walk, evidence)
         onward.run()
         self.further = onward.steps

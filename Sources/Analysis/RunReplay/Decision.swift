@@ -24,7 +24,7 @@ package struct Decision: Sendable {
         case gateClosed = "gate_closed"
         case voteCounted = "vote_counted"
         case inDoubt = "in_doubt"
-        case told
+        case notified = "told"
         case stopping
         case finished
     }
@@ -80,9 +80,9 @@ extension Decision {
                 "\(gate.step) requests approval from \(who): \(gate.message)"
             )
         case .closeGate(let step): self.init(.gateClosed, step, .closeGate(step), "\(step) closes its approval request")
-        case .tell(let notice):
+        case .notify(let notice):
             let channels = notice.channels.joined(separator: ", ")
-            self.init(.told, notice.step, .tell(notice), "notifies \(channels): \(notice.message)")
+            self.init(.notified, notice.step, .notify(notice), "notifies \(channels): \(notice.message)")
         case .finish(let outcome, let reason):
             let why = reason.isEmpty ? "" : ": \(reason)"
             let text = "ends as \(outcome.rawValue)\(why)"

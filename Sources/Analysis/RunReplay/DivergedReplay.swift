@@ -45,7 +45,7 @@ struct DivergedReplay {
             self.expect(word.event.moved(to: max(self.now, self.start + word.at)), record: word.record)
         }
         for open in walk.open {
-            self.answer(open.effect, after: open.history, askedAt: open.at)
+            self.answer(open.effect, after: open.history, requestedAt: open.at)
         }
         if let step = walk.step {
             self.steps.append(step)
@@ -124,7 +124,7 @@ struct DivergedReplay {
         self.notice(decisions)
         var history = before
         for effect in effects {
-            self.answer(effect, after: history, askedAt: self.now)
+            self.answer(effect, after: history, requestedAt: self.now)
             if case .act = effect {
                 history.add(effect.keys)
             }
@@ -152,25 +152,25 @@ struct DivergedReplay {
     private mutating func answer(
         _ effect: RunEffect,
         after history: RecordedResponses.History,
-        askedAt: Instant
+        requestedAt: Instant
     ) {
         switch effect {
         case .observe(let request, let nodes):
-            if let (reports, at, record) = self.facts(effect, about: nodes, after: history, askedAt) {
+            if let (reports, at, record) = self.facts(effect, about: nodes, after: history, requestedAt) {
                 self.expect(.observed(request, reports: reports, at: at), record: record)
             }
         case .probe(let request, let order):
             let targets: [NodeName?] = order.targets.isEmpty ? [nil] : order.targets
-            if let (reports, at, record) = self.facts(effect, about: targets, after: history, askedAt) {
+            if let (reports, at, record) = self.facts(effect, about: targets, after: history, requestedAt) {
                 self.expect(.probed(request, reports: reports, at: at), record: record)
             }
-        case .act(let act): self.end(act, after: history, askedAt)
-        case .inquire(let act): self.end(act, after: history, askedAt)
+        case .act(let act): self.end(act, after: history, requestedAt)
+        case .inquire(let act): self.end(act, after: history, requestedAt)
         case .stop(let effect):
             self.coming.removeAll { if case .ended(effect, _, _) = $0.event { true } else { false } }
             self.miss(self.current, "the result of stopping '\(effect)'", "the recorded run did not stop it there")
-        case .openGate(let gate): self.vote(at: gate, openedAt: askedAt)
-        case .tell(let notice):
+        case .openGate(let gate): self.vote(at: gate, openedAt: requestedAt)
+        case .notify(let notice):
             let deliveries = notice.channels.map { channel in
                 guard let known = self.evidence.deliveries[channel] else {
                     self.assume("a notification to '\(channel)' is delivered (the recorded run sent none)")
@@ -178,7 +178,7 @@ struct DivergedReplay {
                 }
                 return known
             }
-            self.expect(.told(notice.id, deliveries: deliveries, at: self.now), record: nil)
+            self.expect(.notified(notice.id, deliveries: deliveries, at: self.now), record: nil)
         case .closeGate, .note, .finish: break
         }
     }
@@ -187,13 +187,13 @@ struct DivergedReplay {
         _ effect: RunEffect,
         about targets: [NodeName?],
         after history: RecordedResponses.History,
-        _ askedAt: Instant
+        _ requestedAt: Instant
     ) -> (reports: [ProbeReport], at: Instant, record: Int?)? {
         var reports: [ProbeReport] = []
         var took = Milliseconds.zero
         var record: Int?
         for (target, key) in zip(targets, effect.keys) {
-            let moment = askedAt.elapsed(since: self.start)
+            let moment = requestedAt.elapsed(since: self.start)
             switch self.evidence.answer(to: key, after: history, at: moment, fresh: self.fresh) {
             case .missing(let reason):
                 let wanted = Decision(effect)?.text ?? "\(effect)"
@@ -209,22 +209,22 @@ struct DivergedReplay {
                 self.assumeNothingMoved(between: moment, and: answer)
             }
         }
-        return (reports, max(self.now, askedAt + took), record)
+        return (reports, max(self.now, requestedAt + took), record)
     }
 
     private mutating func assumeNothingMoved(between moment: Milliseconds, and answer: RecordedResponses.Answer) {
-        let distance = abs(answer.askedAt.count - moment.count)
+        let distance = abs(answer.requestedAt.count - moment.count)
         guard distance > self.fresh.count else {
             return
         }
-        let seen = Milliseconds(answer.askedAt.count / 1_000 * 1_000)
+        let seen = Milliseconds(answer.requestedAt.count / 1_000 * 1_000)
         let asked = Milliseconds(moment.count / 1_000 * 1_000)
         self.assume("the observation at T+\(seen) (record \(answer.record)) was already true at T+\(asked)")
     }
 
-    private mutating func end(_ act: Action, after history: RecordedResponses.History, _ askedAt: Instant) {
+    private mutating func end(_ act: Action, after history: RecordedResponses.History, _ requestedAt: Instant) {
         let key = RecordedResponses.Key.command(act.command, act.setting, act.target)
-        let moment = askedAt.elapsed(since: self.start)
+        let moment = requestedAt.elapsed(since: self.start)
         switch self.evidence.answer(to: key, after: history, at: moment, fresh: self.fresh) {
         case .missing(let reason): self.miss(act.step, "the result of \(act.shown)", reason)
         case .found(let answer):
@@ -238,7 +238,7 @@ struct DivergedReplay {
             }
             let isLate = answer.took > act.timeout
             let ended = isLate ? CommandReport(.timedOut) : report
-            let at = max(self.now, askedAt + (isLate ? act.timeout : answer.took))
+            let at = max(self.now, requestedAt + (isLate ? act.timeout : answer.took))
             self.expect(.ended(act.effect, ended, at: at), record: answer.record)
         }
     }
@@ -271,7 +271,7 @@ extension RunEvent {
         case .began(let effect, _): .began(effect, at: moment)
         case .ended(let effect, let report, _): .ended(effect, report, at: moment)
         case .voted(let step, let vote, _): .voted(step, vote, at: moment)
-        case .told(let notice, let deliveries, _): .told(notice, deliveries: deliveries, at: moment)
+        case .notified(let notice, let deliveries, _): .notified(notice, deliveries: deliveries, at: moment)
         case .clockReached: .clockReached(at: moment)
         case .cancelRequested(let person, let because, _):
             .cancelRequested(by: person, because: because, at: moment)

@@ -19,7 +19,7 @@ struct LockstepReplay {
     private let recording: Recording
     private var recorded: RunMachine
     private(set) var changed: RunMachine
-    private(set) var parting: ChangedReplay.Divergence?
+    private(set) var divergence: ChangedReplay.Divergence?
     /// The record that comes next, counted from one.
     private(set) var record = 1
     private(set) var now: Instant
@@ -30,7 +30,7 @@ struct LockstepReplay {
     private var recordedLimits: [EffectID: Milliseconds] = [:]
 
     /// The maximum number of consecutive wake-ups of only the changed machine.
-    private static let wakingLimit = 1_000
+    private static let wakeUpLimit = 1_000
 
     init(_ recording: Recording, _ binding: RunBinding) {
         self.recording = recording
@@ -45,13 +45,13 @@ struct LockstepReplay {
 
     /// Returns the next record that both handle identically, or `nil` at the end or at a divergence.
     mutating func next() throws(ReplayError) -> ReplayStep? {
-        guard self.parting == nil, self.record <= self.recording.events.count else {
+        guard self.divergence == nil, self.record <= self.recording.events.count else {
             return nil
         }
         let event = self.recording.events[self.record - 1]
         if case .resumed = event {
-            self.forgetQuestions()
-        } else if self.partsByClock(before: event.moment) {
+            self.dropPendingRequests()
+        } else if self.divergesByClock(before: event.moment) {
             return nil
         }
         if let reason = self.limitReached(by: event) {
@@ -103,7 +103,7 @@ struct LockstepReplay {
         reason: String?
     ) {
         let same = zip(recorded, changed).prefix { $0 == $1 }.count
-        self.parting = ChangedReplay.Divergence(
+        self.divergence = ChangedReplay.Divergence(
             at: self.sinceStart,
             record: record,
             recorded: Array(recorded.dropFirst(same)),
@@ -114,8 +114,8 @@ struct LockstepReplay {
 
     /// Wakes the changed machine if its timer is earlier than the recorded one's, and returns whether that causes a
     /// divergence.
-    private mutating func partsByClock(before moment: Instant) -> Bool {
-        for _ in 0..<Self.wakingLimit {
+    private mutating func divergesByClock(before moment: Instant) -> Bool {
+        for _ in 0..<Self.wakeUpLimit {
             guard let wake = self.changed.wakeAt, wake < moment, wake < self.recorded.wakeAt ?? moment else {
                 return false
             }
@@ -174,7 +174,7 @@ struct LockstepReplay {
     }
 
     /// Drops the previous engine's pending requests, which the next engine reissues.
-    private mutating func forgetQuestions() {
+    private mutating func dropPendingRequests() {
         self.open.removeAll { open in
             switch open.effect {
             case .act, .openGate: false
@@ -195,7 +195,7 @@ struct LockstepReplay {
             case .act:
                 self.open.append(Open(effect: effect, history: self.history, at: event.moment))
                 self.history.add(effect.keys)
-            case .observe, .probe, .tell, .openGate:
+            case .observe, .probe, .notify, .openGate:
                 self.open.append(Open(effect: effect, history: self.history, at: event.moment))
             case .closeGate(let step):
                 self.open.removeAll { if case .openGate(let gate) = $0.effect { gate.step == step } else { false } }
@@ -215,7 +215,7 @@ extension RunEffect {
         case (.observe(let asked, _), .observed(let request, _, _)): asked == request
         case (.probe(let asked, _), .probed(let request, _, _)): asked == request
         case (.act(let act), .ended(let effect, _, _)): act.effect == effect
-        case (.tell(let notice), .told(let id, _, _)): notice.id == id
+        case (.notify(let notice), .notified(let id, _, _)): notice.id == id
         default: false
         }
     }

@@ -32,7 +32,7 @@ struct PendingRequests {
             guard self.begun.contains(effect) else {
                 return "the recorded run has a result for '\(effect)', but the replay does not send it"
             }
-        case .told(let notice, _, _):
+        case .notified(let notice, _, _):
             guard notice.isApprovalRequest || self.notices.contains(notice) else {
                 return "the recorded run sent the notification '\(notice)', but the replay does not"
             }
@@ -60,7 +60,7 @@ struct PendingRequests {
             self.begun.insert(effect)
         case .ended(let effect, _, _): self.begun.remove(effect)
         case .observed(let request, _, _), .probed(let request, _, _): self.questions.remove(request)
-        case .told(let notice, _, _): self.notices.remove(notice)
+        case .notified(let notice, _, _): self.notices.remove(notice)
         case .started, .refused, .voted, .clockReached, .cancelRequested, .settled, .triggerCleared: break
         }
         for effect in effects {
@@ -68,7 +68,7 @@ struct PendingRequests {
             case .observe(let request, _), .probe(let request, _): self.questions.insert(request)
             case .act(let act): self.toBegin.append(act.effect)
             case .inquire(let act): self.begun.insert(act.effect)
-            case .tell(let notice): self.notices.insert(notice.id)
+            case .notify(let notice): self.notices.insert(notice.id)
             case .stop, .openGate, .closeGate, .note, .finish: break
             }
         }

@@ -12,7 +12,7 @@ import RunVocabulary
 struct RecordedResponses {
     /// A request and its target.
     enum Key: Hashable {
-        case look(NodeName)
+        case healthCheck(NodeName)
         case question(ProbeRequest.Question, NodeName?)
         case command(Action.Command, Action.Setting, NodeName?)
     }
@@ -28,7 +28,7 @@ struct RecordedResponses {
 
         let history: History
         /// Since the run's start.
-        let askedAt: Milliseconds
+        let requestedAt: Milliseconds
         let took: Milliseconds
         let record: Int
         let content: Content
@@ -77,7 +77,7 @@ struct RecordedResponses {
                 for (key, report) in zip(asked.keys, reports) {
                     let answer = Answer(
                         history: asked.history,
-                        askedAt: since(asked.at),
+                        requestedAt: since(asked.at),
                         took: at.elapsed(since: asked.at),
                         record: index + 1,
                         content: .facts(report.facts)
@@ -96,7 +96,7 @@ struct RecordedResponses {
                 }
                 let answer = Answer(
                     history: asked.history,
-                    askedAt: since(asked.at),
+                    requestedAt: since(asked.at),
                     took: at.elapsed(since: asked.at),
                     record: index + 1,
                     content: .report(report, limit: asked.limit)
@@ -105,7 +105,7 @@ struct RecordedResponses {
             case .voted(let step, let vote, let at):
                 let delay = gates[step].map { at.elapsed(since: $0) } ?? .zero
                 self.ballots[step, default: []].append(RecordedVote(delay: delay, vote: vote, record: index + 1))
-            case .told(_, let deliveries, _):
+            case .notified(_, let deliveries, _):
                 for delivery in deliveries {
                     self.deliveries[delivery.channel] = delivery
                 }
@@ -125,7 +125,7 @@ struct RecordedResponses {
                     self.ballots[gate.step] = self.ballots[gate.step] ?? []
                 case .inquire(let act): inquired.insert(act.effect)
                 case .closeGate(let step): self.openTimes[step] = gates[step].map { event.moment.elapsed(since: $0) }
-                case .stop, .tell, .note, .finish: break
+                case .stop, .notify, .note, .finish: break
                 }
             }
         }
@@ -146,12 +146,12 @@ struct RecordedResponses {
         guard let last = fitting.last else {
             return .missing("the recorded run did this only after other commands had been sent")
         }
-        if let next = fitting.first(where: { $0.askedAt >= moment }) {
+        if let next = fitting.first(where: { $0.requestedAt >= moment }) {
             return .found(next)
         }
-        let age = Milliseconds(moment.count - last.askedAt.count)
+        let age = Milliseconds(moment.count - last.requestedAt.count)
         guard case .facts = last.content, age <= fresh else {
-            return .missing("the recorded run last did this at T+\(last.askedAt)")
+            return .missing("the recorded run last did this at T+\(last.requestedAt)")
         }
         return .found(last)
     }
@@ -174,12 +174,12 @@ extension RunEffect {
     /// The lookup keys of its responses, one for each target.
     var keys: [RecordedResponses.Key] {
         switch self {
-        case .observe(_, let nodes): nodes.map { .look($0) }
+        case .observe(_, let nodes): nodes.map { .healthCheck($0) }
         case .probe(_, let order):
             order.targets.isEmpty
                 ? [.question(order.question, nil)] : order.targets.map { .question(order.question, $0) }
         case .act(let act), .inquire(let act): [.command(act.command, act.setting, act.target)]
-        case .stop, .openGate, .closeGate, .tell, .note, .finish: []
+        case .stop, .openGate, .closeGate, .notify, .note, .finish: []
         }
     }
 }

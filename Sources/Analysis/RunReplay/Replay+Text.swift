@@ -19,7 +19,7 @@ extension Replay {
     package var verdict: String {
         let count = self.recording.events.count
         guard let first = self.differences.first else {
-            let end = self.machine.outcome.map { "the run ends as \($0.rawValue)" } ?? self.standing
+            let end = self.machine.outcome.map { "the run ends as \($0.rawValue)" } ?? self.status
             return "the same decisions in all \(count) records; \(end)"
         }
         let others = self.differences.dropFirst().map { "record \($0.record): \($0.text)" }
@@ -28,8 +28,8 @@ extension Replay {
     }
 
     /// Describes what an unfinished run is waiting for.
-    private var standing: String {
-        let step = self.machine.stepsUnderWay.last.map { "at \($0)" } ?? "before its first step"
+    private var status: String {
+        let step = self.machine.runningSteps.last.map { "at \($0)" } ?? "before its first step"
         return "the run is still in progress, \(step)"
     }
 

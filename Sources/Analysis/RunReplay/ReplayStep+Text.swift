@@ -19,7 +19,7 @@ extension RunEvent {
         case .voted(let step, let vote, _):
             let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"
             return ["\(vote.person) votes at \(step): \(vote.decision.rawValue)\(comment)"]
-        case .told(_, let deliveries, _):
+        case .notified(_, let deliveries, _):
             return deliveries.map { delivery in
                 "\(delivery.channel): \(delivery.failure.map { "delivery failed: \($0)" } ?? delivery.warning ?? "delivered")"
             }

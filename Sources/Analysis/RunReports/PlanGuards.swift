@@ -11,7 +11,7 @@ package enum PlanGuards {
     package static func lines(for preview: PlanPreview, of binding: RunBinding, _ watch: MonitorSettings) -> [String] {
         let (inventory, panicThreshold) = (binding.inventory, watch.panicThreshold)
         var lines: [String] = []
-        var isOfCompany = false
+        var isPeer = false
         for step in preview.steps {
             guard let effect = step.state.action.acting?.effect, effect.takesDown else {
                 continue
@@ -35,11 +35,11 @@ package enum PlanGuards {
                     lines.append("'\(step.state.step)' restarts no running broker while the quorum is lost")
                 }
             }
-            isOfCompany =
-                isOfCompany
+            isPeer =
+                isPeer
                 || nodes.contains { PeerGroupMargin(taking: $0, in: inventory, threshold: panicThreshold) != nil }
         }
-        if isOfCompany {
+        if isPeer {
             lines.append(
                 "if triggered, the run stops no node when more than \(panicThreshold) % of its peer group "
                     + "would be down"
@@ -52,7 +52,7 @@ package enum PlanGuards {
                 "if triggered\(unless), the run does not start and stops no node while most nodes are unreachable"
             )
             lines.append(
-                "circuit breaker: within \(watch.brakeWindow), a trigger needs approval after "
+                "circuit breaker: within \(watch.breakerWindow), a trigger needs approval after "
                     + "\(watch.startsBeforeAsking.counted("run")) for the same problem, is refused after "
                     + "\(watch.startsBeforeRefusing), and pauses after "
                     + "\(watch.failuresBeforeHolding.counted("failure")) in a row"

@@ -20,7 +20,7 @@ struct ProbeFindings {
     /// The most informative fields, in display order.
     ///
     /// Long texts and latencies are in the journal.
-    private static let told =
+    private static let shownFields =
         Self.headlineFields + [
             "open", "serving", "ready", "trusted", "mode", "controller", "data", "epoch", "status", "exit_status",
             "value",
@@ -44,7 +44,7 @@ struct ProbeFindings {
                 groups.append((finding, [target]))
             }
         }
-        let lines = groups.map { "\($0.targets.enumeration): \($0.finding)" }
+        let lines = groups.map { "\($0.targets.abbreviatedList): \($0.finding)" }
         let more = lines.count - Self.lineLimit
         self.lines =
             lines.prefix(Self.lineLimit) + (more > 0 ? ["… and \(more) more findings; --format json has them"] : [])
@@ -58,8 +58,8 @@ struct ProbeFindings {
             words.append("no answer")
         }
         // The problem text already says that the port is closed.
-        for name in Self.told where words.isEmpty || facts[name] != .bool(false) {
-            if let fact = facts[name], !fact.saysNothing {
+        for name in Self.shownFields where words.isEmpty || facts[name] != .bool(false) {
+            if let fact = facts[name], !fact.isUninformative {
                 words.append(Self.words(for: name.replacing("_", with: " "), fact))
             }
         }
@@ -76,7 +76,7 @@ struct ProbeFindings {
 }
 
 extension Fact {
-    fileprivate var saysNothing: Bool {
+    fileprivate var isUninformative: Bool {
         if case .unknown = self { true } else { self == .string("") }
     }
 }

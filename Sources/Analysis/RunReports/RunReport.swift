@@ -55,7 +55,7 @@ package struct RunReport {
         }
     }
 
-    package func text(requestedAt: Instant, planDigest: String, _ manner: Manner) -> String {
+    package func text(requestedAt: Instant, planDigest: String, _ style: Manner) -> String {
         let start = self.chapters.first?.event.moment
         var lines = [
             "run          \(self.run)",
@@ -73,44 +73,44 @@ package struct RunReport {
         if !settings.isEmpty {
             lines.append("settings     \(settings.joined(separator: ", "))")
         }
-        let nobody = manner.isDriven ? "" : "; interrupted, continue it with 'selfheal resume \(self.run)'"
+        let nobody = style.isDriven ? "" : "; interrupted, continue it with 'selfheal resume \(self.run)'"
         let left = LeftInDoubt(
             run: self.run,
             runbook: self.binding.plan.runbook,
             doubts: self.machine.leftInDoubt
         )
-        lines.append("outcome      \(self.machine.outcome?.rawValue ?? "unfinished: \(self.standing)\(nobody)")")
+        lines.append("outcome      \(self.machine.outcome?.rawValue ?? "unfinished: \(self.status)\(nobody)")")
         if !left.doubts.isEmpty {
             lines.append("in doubt     \(left.text)")
         }
         lines.append("")
-        var timeline = Timeline(of: self.run, width: manner.width)
+        var timeline = Timeline(of: self.run, width: style.width)
         timeline.showsOutput = true
         let origin = start ?? requestedAt
         for chapter in self.chapters {
-            var told = timeline.lines(for: chapter.event)
+            var timelineLines = timeline.lines(for: chapter.event)
             for effect in chapter.effects {
-                told += timeline.lines(for: effect, at: chapter.event.moment)
+                timelineLines += timeline.lines(for: effect, at: chapter.event.moment)
             }
-            for line in told {
-                if manner.isBrief, case .detail = line.weight {
+            for line in timelineLines {
+                if style.isBrief, case .detail = line.weight {
                     continue
                 }
-                lines.append(manner.isAbsolute ? line.textWithMoment : line.text(since: origin))
+                lines.append(style.isAbsolute ? line.textWithTimestamp : line.text(since: origin))
             }
         }
         return lines.joined(separator: "\n")
     }
 
     /// Describes what an unfinished run is waiting for.
-    private var standing: String {
+    private var status: String {
         if let doubt = self.machine.doubts.first {
             return "in doubt at \(doubt.step); resolve it with 'selfheal settle'"
         }
         if let gate = self.machine.openGates.first {
             return "waiting for approval at \(gate.gate.step)"
         }
-        return "at \(self.machine.stepsUnderWay.last?.text ?? "the start")"
+        return "at \(self.machine.runningSteps.last?.text ?? "the start")"
     }
 
     /// The journal's records, each with the lines for its effects.

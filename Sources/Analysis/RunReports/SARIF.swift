@@ -64,7 +64,7 @@ package enum SARIF {
         if !related.isEmpty {
             members.append(JSONMember("relatedLocations", .array(related)))
         }
-        if let word = diagnostic.slip?.meant, !diagnostic.span.isWholeFile {
+        if let word = diagnostic.typo?.meant, !diagnostic.span.isWholeFile {
             members.append(JSONMember("fixes", [self.fix(diagnostic.span, word)]))
         }
         return .object(members)

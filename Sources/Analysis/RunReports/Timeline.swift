@@ -79,7 +79,7 @@ package struct Timeline {
             return [Line(at: at, weight: .main, text: text)]
         case .triggerCleared(let what, _):
             return [Line(at: at, weight: .main, text: "trigger resolved; the run continues: \(what)")]
-        case .told(let notice, let deliveries, _):
+        case .notified(let notice, let deliveries, _):
             return deliveries.map { delivery in
                 let text = delivery.failure.map { "delivery failed: \($0)" } ?? delivery.warning ?? "delivered"
                 let weight: Weight = delivery.problem == nil ? .detail : .alarm
@@ -108,7 +108,7 @@ package struct Timeline {
                 + "\(left.rounded)). \(how)"
             return [Line(at: at, weight: .main, text: head)]
                 + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }
-        case .tell(let notice):
+        case .notify(let notice):
             let channels = notice.channels.joined(separator: ", ")
             return [Line(at: at, weight: .main, text: "notifying \(channels): \(notice.message)")]
         case .finish(let outcome, let reason):
@@ -216,7 +216,7 @@ extension Timeline.Line {
     }
 
     /// The line formatted as `2026-11-21 03:42:10 UTC  text`.
-    package var textWithMoment: String {
+    package var textWithTimestamp: String {
         self.text(labelled: CalendarText.utc(self.at), width: 25)
     }
 

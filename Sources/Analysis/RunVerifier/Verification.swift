@@ -20,13 +20,13 @@ package struct Verification: Sendable {
     /// The binding with the runbook's own deadlines.
     let actual: RunBinding
     let rules: ClusterModel
-    private let worlds: [AbstractCluster]
-    private let lateness: DeadlinePolicy
+    private let clusterStates: [AbstractCluster]
+    private let deadlinePolicy: DeadlinePolicy
 
     /// The maximum number of initial states.
     ///
     /// More are refused instead of truncated.
-    private static let beginningLimit = 20_000
+    private static let initialStateLimit = 20_000
 
     package init(
         _ plan: Plan,
@@ -52,35 +52,35 @@ package struct Verification: Sendable {
         )
         self.actual = actual
         self.preview = PlanPreview(of: actual)
-        self.lateness = DeadlinePolicy(self.preview, plan, assumptions)
+        self.deadlinePolicy = DeadlinePolicy(self.preview, plan, assumptions)
         var binding = actual
         binding.plan = Self.stretched(plan)
         self.binding = binding
         self.assumptions = assumptions
         self.rules = ClusterModel(inventory, kafka: assumptions.kafka)
-        self.worlds = try Self.worlds(actual, self.rules, assumptions)
+        self.clusterStates = try Self.clusterStates(actual, self.rules, assumptions)
     }
 
-    package var beginnings: Int {
-        self.worlds.count
+    package var initialStates: Int {
+        self.clusterStates.count
     }
 
-    /// Explores every state, calling `mayGoOn` periodically to check the memory limit.
+    /// Explores every state, calling `shouldContinue` periodically to check the memory limit.
     ///
     /// The result does not depend on the degree of parallelism.
     package func explore(
-        with crew: ParallelRunner? = nil,
-        while mayGoOn: @escaping @Sendable () -> Bool = { true }
+        with runner: ParallelRunner? = nil,
+        while shouldContinue: @escaping @Sendable () -> Bool = { true }
     ) -> Exploration {
-        Exploration(of: self.explored(with: crew, while: mayGoOn))
+        Exploration(of: self.explored(with: runner, while: shouldContinue))
     }
 
     func explored(
-        with crew: ParallelRunner? = nil,
-        while mayGoOn: @escaping @Sendable () -> Bool = { true }
+        with runner: ParallelRunner? = nil,
+        while shouldContinue: @escaping @Sendable () -> Bool = { true }
     ) -> Explorer {
-        var explorer = Explorer(self.binding, self.assumptions, lateness: self.lateness)
-        explorer.explore(from: self.worlds, with: crew ?? Explorer.alone, while: mayGoOn)
+        var explorer = Explorer(self.binding, self.assumptions, deadlinePolicy: self.deadlinePolicy)
+        explorer.explore(from: self.clusterStates, with: runner ?? Explorer.alone, while: shouldContinue)
         return explorer
     }
 
@@ -109,25 +109,27 @@ package struct Verification: Sendable {
 
     // MARK: Initial states
 
-    private static func worlds(
+    private static func clusterStates(
         _ binding: RunBinding,
         _ rules: ClusterModel,
         _ assumptions: Assumptions
     ) throws(Refusal) -> [AbstractCluster] {
         let choices = self.choices(binding, rules, assumptions)
         let count = choices.reduce(1) { $0 * $1.count }
-        guard count <= Self.beginningLimit else {
+        guard count <= Self.initialStateLimit else {
             throw Refusal(
                 message:
-                    "the nodes have \(count) possible initial states; the limit is \(Self.beginningLimit)",
+                    "the nodes have \(count) possible initial states; the limit is \(Self.initialStateLimit)",
                 help: "allow fewer initial states, such as '--begin brokers=up', or assume fewer nodes"
             )
         }
-        var worlds: [AbstractCluster] = []
+        var clusterStates: [AbstractCluster] = []
         var picks = [Int](repeating: 0, count: choices.count)
         for _ in 0..<count {
-            if let world = rules.world(zip(choices, picks).map { $0[$1] }), !worlds.contains(world) {
-                worlds.append(world)
+            if let clusterState = rules.clusterState(zip(choices, picks).map { $0[$1] }),
+                !clusterStates.contains(clusterState)
+            {
+                clusterStates.append(clusterState)
             }
             for position in picks.indices {
                 picks[position] += 1
@@ -137,30 +139,32 @@ package struct Verification: Sendable {
                 picks[position] = 0
             }
         }
-        guard !worlds.isEmpty else {
+        guard !clusterStates.isEmpty else {
             throw Refusal(
                 message: "the assumptions allow no initial state",
                 help: "only a minority of the voters can be 'behind'"
             )
         }
-        worlds = try self.addingKafkaStates(to: worlds, binding, rules, assumptions)
+        clusterStates = try self.addingKafkaStates(to: clusterStates, binding, rules, assumptions)
         if BoundaryValues(binding).reads(anyOf: ["controller", "quorum_leader"]) {
             for nodes in [rules.brokers, rules.controllers.filter { !rules.brokers.contains($0) }] {
-                worlds = worlds.flatMap { rules.withEachController($0, among: nodes) }
+                clusterStates = clusterStates.flatMap { rules.withEachController($0, among: nodes) }
             }
         }
-        return worlds.flatMap(rules.withEachLeader)
+        return clusterStates.flatMap(rules.withEachLeader)
     }
 
     /// Adds the initial states with a full disk, an offline log directory, or controllers that run without a leader.
     private static func addingKafkaStates(
-        to worlds: [AbstractCluster],
+        to clusterStates: [AbstractCluster],
         _ binding: RunBinding,
         _ rules: ClusterModel,
         _ assumptions: Assumptions
     ) throws(Refusal) -> [AbstractCluster] {
         if let disk = assumptions.kafka.fullDisk {
-            let full = worlds.flatMap { world in disk.states.flatMap { rules.withEachBroker(world, $0, isFull: true) } }
+            let full = clusterStates.flatMap { clusterState in
+                disk.states.flatMap { rules.withEachBroker(clusterState, $0, isFull: true) }
+            }
             guard !full.isEmpty else {
                 throw Refusal(
                     message: "'--full-disk' needs an initial state with a quorum and with every broker up",
@@ -169,22 +173,23 @@ package struct Verification: Sendable {
             }
             return full
         }
-        var all = worlds
+        var all = clusterStates
         if BoundaryValues(binding).reads(anyOf: ["offline_replicas"]) {
-            all += worlds.flatMap { rules.withEachBroker($0, .offline, isFull: false) }
+            all += clusterStates.flatMap { rules.withEachBroker($0, .offline, isFull: false) }
         }
         let stated = assumptions.begin.keys.flatMap { self.nodes(named: $0, binding, rules) }
         if !stated.contains(where: rules.controllers.contains) {
-            all += worlds.compactMap(rules.withIsolatedControllers)
+            all += clusterStates.compactMap(rules.withIsolatedControllers)
         }
         return all
     }
 
     /// The nodes of a selection, or else the node of that name.
     private static func nodes(named name: String, _ binding: RunBinding, _ rules: ClusterModel) -> [Int] {
-        var desk = RunSearchState(binding)
-        try? desk.handle(.started, PropertyRules(binding.plan))
-        let names = binding.plan.selection(named: name) == nil ? [NodeName(name)] : desk.machine.nodes(selectedBy: name)
+        var runState = RunSearchState(binding)
+        try? runState.handle(.started, PropertyRules(binding.plan))
+        let names =
+            binding.plan.selection(named: name) == nil ? [NodeName(name)] : runState.machine.nodes(selectedBy: name)
         return names.compactMap(rules.index)
     }
 
@@ -196,10 +201,10 @@ package struct Verification: Sendable {
         _ rules: ClusterModel,
         _ assumptions: Assumptions
     ) -> [[Assumptions.InitialState]] {
-        var desk = RunSearchState(binding)
-        try? desk.handle(.started, PropertyRules(binding.plan))
+        var runState = RunSearchState(binding)
+        try? runState.handle(.started, PropertyRules(binding.plan))
         let triggering = binding.plan.triggers.flatMap { trigger in
-            trigger.condition.cel.freeNames.flatMap { desk.machine.nodes(selectedBy: $0) }
+            trigger.condition.cel.freeNames.flatMap { runState.machine.nodes(selectedBy: $0) }
         }
         var choices = rules.kinds.enumerated().map { index, kind -> [Assumptions.InitialState] in
             let isSuspect = triggering.isEmpty ? kind == .member : triggering.contains(rules.name(index))
@@ -214,9 +219,9 @@ package struct Verification: Sendable {
         // The states of a single node override those of its selection.
         let stated = assumptions.begin.sorted { $0.key < $1.key }
         let isSelection = { (name: String) in binding.plan.selection(named: name) != nil }
-        for (name, beginnings) in stated.filter({ isSelection($0.key) }) + stated.filter({ !isSelection($0.key) }) {
+        for (name, initialStates) in stated.filter({ isSelection($0.key) }) + stated.filter({ !isSelection($0.key) }) {
             for index in self.nodes(named: name, binding, rules) {
-                choices[index] = beginnings
+                choices[index] = initialStates
             }
         }
         return choices

@@ -108,7 +108,7 @@ extension ExpectedEvent {
         case (.gap, _): true
         case (.step(let text), .entered(let key)): StepPattern(text).fits(key)
         case (.command(let node, let summary), .sent(_, let target, let text)): node == target && summary == text
-        case (.notice(let channel, let severity, let says), .told(let channels, let loudness, let message)):
+        case (.notice(let channel, let severity, let says), .notified(let channels, let loudness, let message)):
             channel.map(channels.contains) ?? true && severity.map { $0 == loudness } ?? true
                 && says.map { message.onOneLine.contains($0) } ?? true
         case (.step, _), (.command, _), (.notice, _): false

@@ -95,7 +95,7 @@ extension SimulationResult.Moment.What {
         case .entered(let key): key.text
         case .left(let key, let outcome, _, _): "\(key) \(outcome.rawValue)"
         case .sent(_, let target, let text): "\(target?.text ?? "engine"): \(text.onOneLine)"
-        case .told(let channels, let severity, let message):
+        case .notified(let channels, let severity, let message):
             "\(severity.rawValue) to \(channels.joined(separator: ", ")): \(message.onOneLine)"
         }
     }

@@ -11,8 +11,8 @@ package struct Coverage: Hashable, Sendable {
     package let plan: Plan
     /// The entries in runbook order.
     package let transitions: [Transition]
-    private var walkers: [Transition: String] = [:]
-    private var excuses: [Transition: CoverageExemption] = [:]
+    private var coveringCases: [Transition: String] = [:]
+    private var exemptions: [Transition: CoverageExemption] = [:]
 
     package init(of plan: Plan) {
         self.plan = plan
@@ -20,45 +20,45 @@ package struct Coverage: Hashable, Sendable {
     }
 
     package mutating func add(_ transitions: Set<Transition>, by name: String) {
-        for transition in transitions where self.walkers[transition] == nil {
-            self.walkers[transition] = name
+        for transition in transitions where self.coveringCases[transition] == nil {
+            self.coveringCases[transition] = name
         }
     }
 
     /// Adds an exemption, whose names have already been validated.
-    package mutating func add(_ excuse: CoverageExemption) {
-        for transition in self.transitions where transition.step.text == excuse.step.value {
-            if excuse.exits.contains(where: { $0.value == transition.exit.text }) {
-                self.excuses[transition] = excuse
+    package mutating func add(_ exemption: CoverageExemption) {
+        for transition in self.transitions where transition.step.text == exemption.step.value {
+            if exemption.exits.contains(where: { $0.value == transition.exit.text }) {
+                self.exemptions[transition] = exemption
             }
         }
     }
 
     package var walked: [Transition] {
-        self.transitions.filter { self.walkers[$0] != nil }
+        self.transitions.filter { self.coveringCases[$0] != nil }
     }
 
     /// The exempt transitions, with their reasons.
-    package var excused: [(transition: Transition, because: String)] {
+    package var exempted: [(transition: Transition, because: String)] {
         self.transitions.compactMap { transition in
-            guard self.walkers[transition] == nil, let excuse = self.excuses[transition] else {
+            guard self.coveringCases[transition] == nil, let exemption = self.exemptions[transition] else {
                 return nil
             }
-            return (transition, excuse.because)
+            return (transition, exemption.because)
         }
     }
 
     package var neverWalked: [Transition] {
-        self.transitions.filter { self.walkers[$0] == nil && self.excuses[$0] == nil }
+        self.transitions.filter { self.coveringCases[$0] == nil && self.exemptions[$0] == nil }
     }
 
     /// Diagnostics for exempt transitions that a case did take.
     package var refuted: [Diagnostic] {
         self.transitions.compactMap { transition in
-            guard let name = self.walkers[transition], let excuse = self.excuses[transition] else {
+            guard let name = self.coveringCases[transition], let exemption = self.exemptions[transition] else {
                 return nil
             }
-            return .testExcuseOfWalked(transition.exit.text, of: transition.step.text, by: name, at: excuse.span)
+            return .testExcuseOfWalked(transition.exit.text, of: transition.step.text, by: name, at: exemption.span)
         }
     }
 }
@@ -69,17 +69,17 @@ extension TestFile {
         let steps = plan.states.map(\.state.step.text)
         let known = Dictionary(grouping: plan.transitions) { $0.step.text }.mapValues { $0.map(\.exit.text) }
         var diagnostics: [Diagnostic] = []
-        for excuse in self.excuses {
-            guard let exits = known[excuse.step.value] else {
-                let span = excuse.step.span
+        for exemption in self.exemptions {
+            guard let exits = known[exemption.step.value] else {
+                let span = exemption.step.span
                 diagnostics.append(
-                    .testUnknownName("step", excuse.step.value, plan.runbook, at: span, known: known.keys.sorted())
+                    .testUnknownName("step", exemption.step.value, plan.runbook, at: span, known: known.keys.sorted())
                 )
                 continue
             }
-            for exit in excuse.exits where !exits.contains(exit.value) {
+            for exit in exemption.exits where !exits.contains(exit.value) {
                 diagnostics.append(
-                    .testUnknownExit(exit.value, of: excuse.step.value, at: exit.span, known: exits)
+                    .testUnknownExit(exit.value, of: exemption.step.value, at: exit.span, known: exits)
                 )
             }
         }
@@ -104,8 +104,10 @@ extension TestFile {
     package func mistakes(against plan: Plan) -> [Diagnostic] {
         // A mistake in `given` would otherwise be reported for every case.
         var seen: Set<Diagnostic> = []
-        let misfits = self.cases.flatMap { Simulation.misfits(of: $0.scenario, with: plan) }
-        return (self.problems(against: plan) + misfits.filter { !$0.isForCaseToJudge && seen.insert($0).inserted })
+        let mismatches = self.cases.flatMap { Simulation.mismatches(of: $0.scenario, with: plan) }
+        return
+            (self.problems(against: plan)
+            + mismatches.filter { !$0.isDecidedByExpectations && seen.insert($0).inserted })
             .inSourceOrder()
     }
 }

@@ -74,17 +74,17 @@ extension Incident.Account {
     ///
     /// Empty if clients were not affected.
     package var costs: [String] {
-        let toll = self.result.toll ?? ClientImpact()
+        let impact = self.result.impact ?? ClientImpact()
         var costs = self.result.harms.map { "data loss: \($0.text)" }
-        if toll.endsLeaderless {
+        if impact.endsLeaderless {
             costs.append("ends without a quorum")
-        } else if toll.leaderless > .zero {
-            costs.append("no quorum for \(toll.leaderless)")
+        } else if impact.leaderless > .zero {
+            costs.append("no quorum for \(impact.leaderless)")
         }
-        if toll.endsOffline > 0 {
-            costs.append("ends with \(toll.endsOffline) partitions offline")
-        } else if toll.mostOffline > 0 {
-            costs.append("\(toll.mostOffline) partitions offline, for \(toll.offline) in total")
+        if impact.endsOffline > 0 {
+            costs.append("ends with \(impact.endsOffline) partitions offline")
+        } else if impact.peakOffline > 0 {
+            costs.append("\(impact.peakOffline) partitions offline, for \(impact.offline) in total")
         }
         return costs
     }
@@ -111,7 +111,7 @@ extension Incident.Account {
     }
 
     var json: JSON {
-        let toll = self.result.toll ?? ClientImpact()
+        let impact = self.result.impact ?? ClientImpact()
         return .object([
             JSONMember("runbook", .string(self.runbook)),
             JSONMember("warnings", .array(self.warnings.map { .string($0) })),
@@ -119,11 +119,11 @@ extension Incident.Account {
             JSONMember("ending", .string(self.ending)),
             JSONMember("outcome", self.result.outcome.map { .string($0.rawValue) } ?? .null),
             JSONMember("harms", .array(self.result.harms.map { .string($0.text) })),
-            JSONMember("no_quorum_ms", .int(toll.leaderless.count)),
-            JSONMember("ends_without_quorum", .bool(toll.endsLeaderless)),
-            JSONMember("offline_ms", .int(toll.offline.count)),
-            JSONMember("most_offline", .int(Int64(toll.mostOffline))),
-            JSONMember("ends_offline", .int(Int64(toll.endsOffline))),
+            JSONMember("no_quorum_ms", .int(impact.leaderless.count)),
+            JSONMember("ends_without_quorum", .bool(impact.endsLeaderless)),
+            JSONMember("offline_ms", .int(impact.offline.count)),
+            JSONMember("most_offline", .int(Int64(impact.peakOffline))),
+            JSONMember("ends_offline", .int(Int64(impact.endsOffline))),
         ])
     }
 }

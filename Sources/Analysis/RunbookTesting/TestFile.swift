@@ -10,7 +10,7 @@ package struct TestFile: Hashable, Sendable {
     /// The runbook's path, relative to the test file's directory.
     package var runbook: Spanned<String>
     package var cases: [TestCase]
-    package var excuses: [CoverageExemption]
+    package var exemptions: [CoverageExemption]
     /// The expectations of cases with an invalid scenario.
     ///
     /// Empty in a file without errors.

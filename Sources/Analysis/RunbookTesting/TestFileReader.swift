@@ -59,14 +59,14 @@ package struct TestFileReader {
         guard let fields = ScenarioFields(root, what: "the test file", keys: .testFile, self.mistakes) else {
             return nil
         }
-        let cure = "write tests: RUNBOOK.yaml, relative to this file"
+        let remedy = "write tests: RUNBOOK.yaml, relative to this file"
         guard Self.isTestFile(root) else {
             // This is another kind of file, so do not report its keys.
-            self.mistakes.report(.scenarioMissing("tests", in: "the test file", at: root.span, help: cure))
+            self.mistakes.report(.scenarioMissing("tests", in: "the test file", at: root.span, help: remedy))
             return nil
         }
         defer { fields.finish() }
-        let runbook = fields.require("tests", because: cure).flatMap {
+        let runbook = fields.require("tests", because: remedy).flatMap {
             node in fields.text(of: node, "tests").map { Spanned($0, at: node.span) }
         }
         _ = fields.text("title")
@@ -78,9 +78,9 @@ package struct TestFileReader {
         }
         let cases = self.cases(nodes ?? [], given ?? nil)
         self.reportTwins()
-        let excuses = fields.elements("cannot_be_walked").compactMap { self.excuse($0) }
+        let exemptions = fields.elements("cannot_be_walked").compactMap { self.exemption($0) }
         return runbook.map {
-            TestFile(runbook: $0, cases: cases, excuses: excuses, otherExpectations: self.otherExpectations)
+            TestFile(runbook: $0, cases: cases, exemptions: exemptions, otherExpectations: self.otherExpectations)
         }
     }
 
@@ -199,7 +199,7 @@ package struct TestFileReader {
 
     // MARK: Exemptions
 
-    private func excuse(_ node: YAMLNode) -> CoverageExemption? {
+    private func exemption(_ node: YAMLNode) -> CoverageExemption? {
         guard let fields = ScenarioFields(node, what: "an entry of 'cannot_be_walked'", keys: .exemption, self.mistakes)
         else {
             return nil

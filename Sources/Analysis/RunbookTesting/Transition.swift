@@ -41,7 +41,7 @@ package struct Transition: Hashable, Sendable {
         /// The gate timed out without enough votes.
         static let unanswered = Exit("unanswered")
         /// The exit of a `notify` step, whether or not the notice was delivered.
-        static let told = Exit("told")
+        static let notified = Exit("told")
         static let finished = Exit("finished")
     }
 }
@@ -157,7 +157,7 @@ extension PlanState {
             return [
                 (.granted, self.routes.succeeded), (.denied, self.routes.refused), (.unanswered, silence),
             ]
-        case .notify: return self.isTold ? [(.told, self.routes.succeeded)] : [succeeded, failed]
+        case .notify: return self.isNotified ? [(.notified, self.routes.succeeded)] : [succeeded, failed]
         case .choose(let action):
             let branches = action.branches.enumerated().map { (Transition.Exit.branch($0 + 1), $1.next) }
             return branches + [(.otherwise, action.otherwise)] + (action.ifUnknown.map { [(.ifUnknown, $0)] } ?? [])
@@ -171,7 +171,7 @@ extension PlanState {
         }
     }
 
-    private var isTold: Bool {
+    private var isNotified: Bool {
         self.routes.failed == self.routes.succeeded
     }
 
@@ -187,7 +187,7 @@ extension PlanState {
         case (.approve, .succeeded): .granted
         case (.approve(let action), .refused), (.approve(let action), .timedOut):
             isAnswered ? .denied : length >= action.timeout ? .unanswered : Transition.Exit(outcome)
-        case (.notify, .succeeded) where self.isTold, (.notify, .failed) where self.isTold: .told
+        case (.notify, .succeeded) where self.isNotified, (.notify, .failed) where self.isNotified: .notified
         case (.finish, .succeeded): .finished
         case (_, .cancelled): nil
         default: Transition.Exit(outcome)
@@ -259,7 +259,7 @@ extension Plan {
                 if let transition {
                     walked.insert(transition)
                 }
-            case .sent, .told: break
+            case .sent, .notified: break
             }
         }
         return walked

@@ -29,19 +29,19 @@ package enum TrialRun {
 
     /// Returns the reason that a runbook without tests may not start automatically, or `nil`.
     package static func objection(to plan: Plan, in inventory: Inventory) -> String? {
-        let world = self.world(like: inventory, for: plan)
+        let clusterState = self.clusterState(like: inventory, for: plan)
         for isBroken in [false, true] {
             // A runbook must be harmless by itself, and not only because a guard rail stops it.
-            var scenario = world.withoutGuardRails
+            var scenario = clusterState.withoutGuardRails
             if isBroken {
-                let faults = Set(self.firstNodes(of: plan, in: world.cluster)).sorted()
+                let faults = Set(self.firstNodes(of: plan, in: clusterState.cluster)).sorted()
                 scenario.faults = faults.isEmpty ? [] : [Scenario.Fault(at: .zero, .kill, faults)]
             }
             let (result, diagnostics) = Simulation.run(
                 plan,
                 in: scenario,
                 seed: 1,
-                given: self.examples(for: plan, world)
+                given: self.examples(for: plan, clusterState)
             )
             guard let result else {
                 let reason = diagnostics.first { $0.severity == .error }?.message ?? "no reason given"
@@ -60,7 +60,7 @@ package enum TrialRun {
 
     // MARK: The simulated cluster
 
-    private static func world(like inventory: Inventory, for plan: Plan) -> Scenario {
+    private static func clusterState(like inventory: Inventory, for plan: Plan) -> Scenario {
         var scenario = Scenario(name: "trial", span: .wholeFile(plan.source))
         scenario.start = .at(.minutes(1))
         scenario.until = self.limit
@@ -129,11 +129,11 @@ package enum TrialRun {
     }
 
     /// Returns an example value for each parameter that an alert label would supply.
-    private static func examples(for plan: Plan, _ world: Scenario) -> [String: String] {
+    private static func examples(for plan: Plan, _ clusterState: Scenario) -> [String: String] {
         var values: [String: String] = [:]
         for parameter in plan.parameters where parameter.defaultValue == nil {
             switch parameter.kind {
-            case .string: values[parameter.name] = world.cluster.nodeNames.first?.text ?? "example"
+            case .string: values[parameter.name] = clusterState.cluster.nodeNames.first?.text ?? "example"
             case .int: values[parameter.name] = "1"
             case .bool: values[parameter.name] = "true"
             case .duration: values[parameter.name] = "1m"

@@ -31,7 +31,7 @@ package struct CELProblem: Hashable, Sendable {
     /// A suggested fix.
     package var help: String?
     /// A spelling correction, if the text at ``range`` resembles an existing name.
-    package var slip: Typo?
+    package var typo: Typo?
 
     /// A misspelled name and its correction.
     package struct Typo: Hashable, Sendable {
@@ -45,12 +45,12 @@ package struct CELProblem: Hashable, Sendable {
     /// Creates a problem.
     ///
     /// If `slip` is given, the help suggests the correct name.
-    package init(_ kind: Kind, _ message: String, at range: Range<Int>, help: String? = nil, slip: Typo? = nil) {
+    package init(_ kind: Kind, _ message: String, at range: Range<Int>, help: String? = nil, typo: Typo? = nil) {
         self.kind = kind
         self.message = message
         self.range = range
-        self.help = slip?.help ?? help
-        self.slip = slip
+        self.help = typo?.help ?? help
+        self.typo = typo
     }
 
     /// The same problem for a text in which the expression begins at `offset`.

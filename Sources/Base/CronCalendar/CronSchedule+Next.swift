@@ -12,7 +12,7 @@ extension CronSchedule {
     /// The search horizon in days.
     ///
     /// Two 29 Februaries on the same weekday can be forty years apart across the end of a century.
-    private static let daysToLook = Int64(15_000)
+    private static let searchHorizonDays = Int64(15_000)
     /// The maximum number of missed occurrences to count.
     private static let missedLimit = 1_000
 
@@ -20,7 +20,7 @@ extension CronSchedule {
     package func next(after moment: Instant, in zone: ZoneRules) -> Instant? {
         let seconds = CivilTime.floor(moment.milliseconds, by: 1_000)
         let today = Self.day(seconds, in: zone)
-        for day in (today - 1)..<(today + Self.daysToLook) where self.comes(on: day) {
+        for day in (today - 1)..<(today + Self.searchHorizonDays) where self.comes(on: day) {
             // A time skipped at the end of a day fires on the next day, which may have its own occurrences.
             let times = self.times(on: day, in: zone) + self.times(on: day + 1, in: zone)
             if let first = times.filter({ $0 > seconds }).min() {
@@ -54,7 +54,7 @@ extension CronSchedule {
     private func last(through end: Instant, in zone: ZoneRules) -> Instant? {
         let seconds = CivilTime.floor(end.milliseconds, by: 1_000)
         let today = Self.day(seconds, in: zone)
-        for day in stride(from: today + 1, to: today - Self.daysToLook, by: -1) {
+        for day in stride(from: today + 1, to: today - Self.searchHorizonDays, by: -1) {
             let times = self.times(on: day, in: zone) + self.times(on: day - 1, in: zone)
             if let last = times.filter({ $0 <= seconds }).max() {
                 return Instant(milliseconds: last * 1_000)

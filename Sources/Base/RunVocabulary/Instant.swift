@@ -155,7 +155,7 @@ extension Milliseconds: CustomStringConvertible {
             }
             total = sum
         }
-        guard total <= Self.longestWritten.count else {
+        guard total <= Self.maxParsedDuration.count else {
             return nil
         }
         self.count = total
@@ -179,7 +179,7 @@ extension Milliseconds: CustomStringConvertible {
     }
 
     /// The maximum duration in a runbook, a hundred years, so that sums and small multiples cannot overflow.
-    package static let longestWritten = Milliseconds(36_500 * 86_400_000)
+    package static let maxParsedDuration = Milliseconds(36_500 * 86_400_000)
 
     /// Reads the unit at an index, and returns it with its end index.
     private static func unit(

@@ -71,7 +71,7 @@ package struct NodeName: Name {
 
 extension Collection<NodeName> {
     /// A list such as `zk1, zk2, zk3`, with at most twelve names and a count of the rest.
-    package var enumeration: String {
+    package var abbreviatedList: String {
         let limit = 12
         let more = self.count > limit ? " and \(self.count - limit) more" : ""
         return self.prefix(limit).map(\.text).joined(separator: ", ") + more

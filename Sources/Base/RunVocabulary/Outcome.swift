@@ -39,7 +39,7 @@ package enum EffectClass: String, Hashable, Sendable, Codable, CaseIterable {
     case fences = "fences"
     case changes = "changes"
 
-    package var changesTheWorld: Bool {
+    package var isMutating: Bool {
         self != .reads
     }
 

@@ -72,7 +72,7 @@ package struct Diagnostic: Hashable, Sendable {
     package var notes: [Note]
     /// A suggested fix.
     package var help: String?
-    package var slip: Typo?
+    package var typo: Typo?
 
     /// Creates a diagnostic.
     ///
@@ -84,15 +84,15 @@ package struct Diagnostic: Hashable, Sendable {
         span: SourceSpan,
         notes: [Note] = [],
         help: String? = nil,
-        slip: Typo? = nil
+        typo: Typo? = nil
     ) {
         self.code = code
         self.severity = severity
         self.message = message
         self.span = span
         self.notes = notes
-        self.help = slip?.help ?? help
-        self.slip = slip
+        self.help = typo?.help ?? help
+        self.typo = typo
     }
 }
 

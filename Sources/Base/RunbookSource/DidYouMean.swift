@@ -48,23 +48,23 @@ package enum DidYouMean {
         for candidate in Array(candidates).prefix(self.candidateLimit) where candidate != name {
             // A name that sorts later must be strictly nearer than the best so far.
             let isLater = best.map { $0 <= candidate } ?? false
-            guard let slips = comparison.slips(to: candidate, limit: isLater ? limit - 1 : limit),
+            guard let editDistance = comparison.editDistance(to: candidate, limit: isLater ? limit - 1 : limit),
                 // Two names of one or two characters are always near; they must share at least one.
-                slips < max(length, comparison.otherCount), comparison.otherCount <= self.lengthLimit
+                editDistance < max(length, comparison.otherCount), comparison.otherCount <= self.lengthLimit
             else { continue }
             best = candidate
-            limit = slips
+            limit = editDistance
         }
         return best
     }
 
     /// Returns the help text `did you mean 'NAME'?`, or `nil`.
     package static func help(for name: String, among candidates: some Sequence<String>) -> String? {
-        self.slip(for: name, among: candidates)?.help
+        self.typo(for: name, among: candidates)?.help
     }
 
     /// Returns the likely correction of a name, or `nil`.
-    package static func slip(for name: String, among candidates: some Sequence<String>) -> Diagnostic.Typo? {
+    package static func typo(for name: String, among candidates: some Sequence<String>) -> Diagnostic.Typo? {
         self.suggestion(for: name, among: candidates).map { Diagnostic.Typo(written: name, meant: $0) }
     }
 }
@@ -95,7 +95,7 @@ private struct TypoDistance {
     var otherCount: Int { self.other.count }
 
     /// Returns the edit distance, or `nil` if it exceeds `limit`.
-    mutating func slips(to name: String, limit: Int) -> Int? {
+    mutating func editDistance(to name: String, limit: Int) -> Int? {
         let letters = Self.fold(name, into: &self.other)
         // One edit changes the length by at most one, and adds or removes at most one letter.
         guard abs(self.other.count - self.wanted.count) <= limit,
@@ -117,15 +117,15 @@ private struct TypoDistance {
             var least = self.rows.current[first]
             for column in first..<end {
                 let isSame = self.wanted[row] == self.other[column]
-                var slips = min(self.rows.previous[column] + (isSame ? 0 : 1), self.rows.current[column] + 1)
-                if column < row + limit { slips = min(slips, self.rows.previous[column + 1] + 1) }
+                var editDistance = min(self.rows.previous[column] + (isSame ? 0 : 1), self.rows.current[column] + 1)
+                if column < row + limit { editDistance = min(editDistance, self.rows.previous[column + 1] + 1) }
                 if row > 0, column > 0, self.wanted[row] == self.other[column - 1],
                     self.wanted[row - 1] == self.other[column]
                 {
-                    slips = min(slips, self.rows.beforePrevious[column - 1] + 1)
+                    editDistance = min(editDistance, self.rows.beforePrevious[column - 1] + 1)
                 }
-                self.rows.current[column + 1] = slips
-                least = min(least, slips)
+                self.rows.current[column + 1] = editDistance
+                least = min(least, editDistance)
             }
             if least > limit { return nil }
             self.rows = (self.rows.previous, self.rows.current, self.rows.beforePrevious)

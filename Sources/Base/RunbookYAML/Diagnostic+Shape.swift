@@ -11,12 +11,12 @@ extension Diagnostic {
             severity: .error,
             message: "\(what) needs \(needed), but this is \(node.kindName)",
             span: node.span,
-            help: help ?? self.cure(for: node, needed)
+            help: help ?? self.remedy(for: node, needed)
         )
     }
 
     /// Returns generic help for a value of the wrong shape.
-    private static func cure(for node: YAMLNode, _ needed: String) -> String {
+    private static func remedy(for node: YAMLNode, _ needed: String) -> String {
         guard !needed.hasPrefix("a mapping") else {
             return "write one 'NAME: …' per line"
         }
@@ -57,7 +57,7 @@ extension Diagnostic {
             message: "unknown key '\(key)' in \(what)",
             span: span,
             help: isWord ? all : "inside '{ }' a comma starts the next key; quote a value that contains a comma",
-            slip: isWord ? DidYouMean.slip(for: key, among: known) : nil
+            typo: isWord ? DidYouMean.typo(for: key, among: known) : nil
         )
     }
 

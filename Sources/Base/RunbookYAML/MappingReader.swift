@@ -139,7 +139,7 @@ package struct MappingReader {
     /// The maximum number of unknown keys to report.
     ///
     /// A mapping with more is of the wrong kind.
-    private static let strangeLimit = 100
+    private static let unknownKeyLimit = 100
 
     /// Reports unknown keys with a suggestion, missing keys, and keys that are given together with an alias.
     ///
@@ -154,7 +154,7 @@ package struct MappingReader {
             let present = Set(self.pairs.map(\.key.text))
             let absent = self.table.names.filter { !present.contains($0) }
             let known = self.table.names.sorted()
-            for pair in strange.prefix(Self.strangeLimit) {
+            for pair in strange.prefix(Self.unknownKeyLimit) {
                 let meant = DidYouMean.suggestion(for: pair.key.text, among: absent)
                 // An unknown key was probably meant to be the missing one.
                 let lacking =
@@ -196,7 +196,7 @@ package struct MappingReader {
     }
 
     /// The scalar values of unknown keys.
-    package var strangeWords: [String] {
+    package var unknownKeyValues: [String] {
         self.unknownPairs.compactMap { $0.value.spannedText?.value }
     }
 

@@ -68,7 +68,7 @@ struct TextScreening {
             self.diagnostics.append(.invisibleCharacter(scalar, at: file.span(utf8Range: range)))
         case 0xA0 where Self.isIndentation(file.utf8, before: range.lowerBound):
             self.isReadable = false
-            self.diagnostics.append(.strangeIndent(at: file.span(utf8Range: range)))
+            self.diagnostics.append(.unexpectedIndent(at: file.span(utf8Range: range)))
         case 0x85, 0x2028, 0x2029:
             self.isReadable = false
             self.diagnostics.append(.lineSeparator(scalar, at: file.span(utf8Range: range)))
@@ -140,7 +140,7 @@ extension Diagnostic {
         )
     }
 
-    static func strangeIndent(at span: SourceSpan) -> Self {
+    static func unexpectedIndent(at span: SourceSpan) -> Self {
         Self(
             code: Code(21),
             severity: .error,

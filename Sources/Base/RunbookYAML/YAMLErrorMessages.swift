@@ -26,48 +26,51 @@ struct YAMLErrorMessages {
         self.lastText = lastText
     }
 
-    func diagnostic(for trouble: YAMLSyntaxError) -> Diagnostic {
-        if let leftover = self.leftover(at: trouble) { return leftover }
-        if let tab = self.tabIndent(at: trouble) { return tab }
-        if let quote = self.quoteClosedByNext(trouble) { return quote }
-        switch (trouble.problem, trouble.context) {
+    func diagnostic(for syntaxError: YAMLSyntaxError) -> Diagnostic {
+        if let leftover = self.leftover(at: syntaxError) { return leftover }
+        if let tab = self.tabIndent(at: syntaxError) { return tab }
+        if let quote = self.quoteClosedByNext(syntaxError) { return quote }
+        switch (syntaxError.problem, syntaxError.context) {
         case ("mapping values are not allowed in this context", _):
-            return self.unexpectedColon(trouble)
+            return self.unexpectedColon(syntaxError)
         case ("did not find expected key", _):
-            return self.unexpectedInMapping(trouble)
+            return self.unexpectedInMapping(syntaxError)
         case ("did not find expected '-' indicator", _):
-            return self.unexpectedInList(trouble)
+            return self.unexpectedInList(syntaxError)
         case ("did not find expected ',' or ']'", _), ("did not find expected ',' or '}'", _):
-            return self.unfinishedFlow(trouble)
+            return self.unfinishedFlow(syntaxError)
         case ("did not find expected node content", _):
-            return self.missingValue(trouble)
+            return self.missingValue(syntaxError)
         case (_, "while scanning a quoted scalar"):
-            return .quoteNotClosed(self.character(trouble.contextPlace), at: self.span(trouble.contextPlace, length: 1))
+            return .quoteNotClosed(
+                self.character(syntaxError.contextPlace),
+                at: self.span(syntaxError.contextPlace, length: 1)
+            )
         case ("could not find expected ':'", _):
-            return self.missingColon(trouble)
+            return self.missingColon(syntaxError)
         case (_, "while parsing a quoted scalar"):
-            return .unknownEscape(self.escape(at: trouble.place), at: self.escapeSpan(at: trouble.place))
+            return .unknownEscape(self.escape(at: syntaxError.place), at: self.escapeSpan(at: syntaxError.place))
         case ("block sequence entries are not allowed in this context", _):
-            return .listOnKeyLine(at: self.span(trouble.place, length: 1))
+            return .listOnKeyLine(at: self.span(syntaxError.place, length: 1))
         case (_, "while scanning a block scalar"):
-            return .blockHeader(self.character(trouble.contextPlace), at: self.restOfLine(trouble.place))
-        case (_, "while scanning an alias") where trouble.place.offset > trouble.contextPlace.offset + 1:
+            return .blockHeader(self.character(syntaxError.contextPlace), at: self.restOfLine(syntaxError.place))
+        case (_, "while scanning an alias") where syntaxError.place.offset > syntaxError.contextPlace.offset + 1:
             return .aliasOfPart(
-                self.file.text(of: self.word(trouble.contextPlace)),
-                at: self.word(trouble.contextPlace)
+                self.file.text(of: self.word(syntaxError.contextPlace)),
+                at: self.word(syntaxError.contextPlace)
             )
         case ("found character that cannot start any token", _),
             (_, "while scanning an alias"), (_, "while scanning an anchor"), (_, "while scanning a directive"),
             ("mapping keys are not allowed in this context", _):
-            let isNamed = trouble.context.hasSuffix("an alias") || trouble.context.hasSuffix("an anchor")
-            let place = isNamed ? trouble.contextPlace : trouble.place
+            let isNamed = syntaxError.context.hasSuffix("an alias") || syntaxError.context.hasSuffix("an anchor")
+            let place = isNamed ? syntaxError.contextPlace : syntaxError.place
             return .cannotStartValue(self.character(place), at: self.span(place, length: 1))
         case ("found undefined tag handle", _), (_, "while scanning a tag"), (_, "while parsing a tag"):
-            return .tag(self.word(trouble.contextPlace), in: self.file)
+            return .tag(self.word(syntaxError.contextPlace), in: self.file)
         case ("did not find expected <document start>", _):
-            return .secondDocument(at: self.restOfLine(trouble.place))
+            return .secondDocument(at: self.restOfLine(syntaxError.place))
         default:
-            return .notYAML(trouble.problem, at: self.span(trouble.place, length: 1))
+            return .notYAML(syntaxError.problem, at: self.span(syntaxError.place, length: 1))
         }
     }
 }
@@ -76,8 +79,9 @@ struct YAMLErrorMessages {
 
 extension YAMLErrorMessages {
     /// Detects a merge conflict marker or patch marker on or above the line.
-    private func leftover(at trouble: YAMLSyntaxError) -> Diagnostic? {
-        for number in [trouble.place.line, trouble.place.line - 1] where (1...self.file.lineCount).contains(number) {
+    private func leftover(at syntaxError: YAMLSyntaxError) -> Diagnostic? {
+        for number in [syntaxError.place.line, syntaxError.place.line - 1]
+        where (1...self.file.lineCount).contains(number) {
             let range = self.trimmed(self.file.utf8Range(ofLine: number))
             let line = self.file.utf8[range]
             if ["<<<<<<< ", "=======", ">>>>>>> "].contains(where: { line.starts(with: $0.utf8) }) {
@@ -92,38 +96,42 @@ extension YAMLErrorMessages {
     }
 
     /// Detects an unclosed quote, which ends at the next quote some lines below and has text directly after it.
-    private func quoteClosedByNext(_ trouble: YAMLSyntaxError) -> Diagnostic? {
-        guard let text = self.lastText, text.start.line < text.end.line, text.end.offset == trouble.place.offset else {
+    private func quoteClosedByNext(_ syntaxError: YAMLSyntaxError) -> Diagnostic? {
+        guard let text = self.lastText, text.start.line < text.end.line, text.end.offset == syntaxError.place.offset
+        else {
             return nil
         }
         let quote = self.character(text.start)
         return ["\"", "'"].contains(quote) ? .quoteNotClosed(quote, at: self.span(text.start, length: 1)) : nil
     }
 
-    private func tabIndent(at trouble: YAMLSyntaxError) -> Diagnostic? {
-        let line = self.file.utf8Range(ofLine: trouble.place.line)
+    private func tabIndent(at syntaxError: YAMLSyntaxError) -> Diagnostic? {
+        let line = self.file.utf8Range(ofLine: syntaxError.place.line)
         let blanks = self.file.utf8[line].prefix { $0 == 0x20 || $0 == 0x09 }
-        guard let tab = blanks.firstIndex(of: 0x09), trouble.place.offset <= blanks.endIndex, !blanks.isEmpty else {
+        guard let tab = blanks.firstIndex(of: 0x09), syntaxError.place.offset <= blanks.endIndex, !blanks.isEmpty else {
             return nil
         }
         // Count the other lines with tabs, so that they are not reported one by one.
         var others = 0
         let searched = 10_000
-        for number in (trouble.place.line + 1)..<(trouble.place.line + searched) where number <= self.file.lineCount {
+        for number in (syntaxError.place.line + 1)..<(syntaxError.place.line + searched)
+        where number <= self.file.lineCount {
             others += self.file.utf8[self.file.utf8Range(ofLine: number)].first == 0x09 ? 1 : 0
         }
         return .tabIndent(at: self.file.span(utf8Range: tab..<blanks.endIndex), others: others)
     }
 
-    private func unexpectedColon(_ trouble: YAMLSyntaxError) -> Diagnostic {
-        let line = self.file.utf8Range(ofLine: trouble.place.line)
-        let before = self.file.utf8[line.lowerBound..<max(line.lowerBound, min(trouble.place.offset, line.upperBound))]
+    private func unexpectedColon(_ syntaxError: YAMLSyntaxError) -> Diagnostic {
+        let line = self.file.utf8Range(ofLine: syntaxError.place.line)
+        let before = self.file.utf8[
+            line.lowerBound..<max(line.lowerBound, min(syntaxError.place.offset, line.upperBound))
+        ]
         if let colon = Self.separator(in: before) {
             let value = self.file.utf8[(colon + 1)...].firstIndex { $0 != 0x20 } ?? colon
             return .colonInValue(at: self.file.span(utf8Range: value..<line.upperBound))
         }
-        let key = self.firstWord(ofLine: trouble.place.line)
-        if let above = self.lineAbove(trouble.place.line) {
+        let key = self.firstWord(ofLine: syntaxError.place.line)
+        if let above = self.lineAbove(syntaxError.place.line) {
             let dashes = self.file.utf8[above].prefix { $0 == UInt8(ascii: "-") || $0 == 0x20 }
             let text = self.file.utf8[above].dropFirst(dashes.count)
             let isItem = dashes.contains(0x20)
@@ -136,8 +144,8 @@ extension YAMLErrorMessages {
         return .indentation(self.file.text(of: key), at: key, mapping: nil)
     }
 
-    private func unexpectedInMapping(_ trouble: YAMLSyntaxError) -> Diagnostic {
-        let place = trouble.place
+    private func unexpectedInMapping(_ syntaxError: YAMLSyntaxError) -> Diagnostic {
+        let place = syntaxError.place
         let line = self.file.utf8Range(ofLine: place.line)
         let before = self.file.utf8[line.lowerBound..<max(line.lowerBound, min(place.offset, line.upperBound))]
         let character = self.character(place)
@@ -147,11 +155,11 @@ extension YAMLErrorMessages {
                 : .textBehindValue(at: self.restOfLine(place), others: self.textBehindQuotes(below: place.line))
         }
         if character == ":" { return .keyIsMissing(at: self.span(place, length: 1)) }
-        if character == "-", place.column == trouble.contextPlace.column {
-            return .itemAmongKeys(at: self.restOfLine(place), mapping: self.span(trouble.contextPlace, length: 1))
+        if character == "-", place.column == syntaxError.contextPlace.column {
+            return .itemAmongKeys(at: self.restOfLine(place), mapping: self.span(syntaxError.contextPlace, length: 1))
         }
         let key = self.firstWord(ofLine: place.line)
-        return .indentation(self.file.text(of: key), at: key, mapping: self.enclosing(trouble))
+        return .indentation(self.file.text(of: key), at: key, mapping: self.enclosing(syntaxError))
     }
 
     /// Finds the same mistake in later keys, so that they are not reported one by one.
@@ -175,53 +183,57 @@ extension YAMLErrorMessages {
         return found
     }
 
-    private func unexpectedInList(_ trouble: YAMLSyntaxError) -> Diagnostic {
-        let key = self.firstWord(ofLine: trouble.place.line)
-        let line = self.file.utf8Range(ofLine: trouble.place.line)
-        guard trouble.place.offset <= key.start.offset, !line.isEmpty else {
-            return .textBehindValue(at: self.restOfLine(trouble.place))
+    private func unexpectedInList(_ syntaxError: YAMLSyntaxError) -> Diagnostic {
+        let key = self.firstWord(ofLine: syntaxError.place.line)
+        let line = self.file.utf8Range(ofLine: syntaxError.place.line)
+        guard syntaxError.place.offset <= key.start.offset, !line.isEmpty else {
+            return .textBehindValue(at: self.restOfLine(syntaxError.place))
         }
-        if trouble.place.column == trouble.contextPlace.column {
-            return .keyAmongItems(self.file.text(of: key), at: key, list: self.span(trouble.contextPlace, length: 1))
+        if syntaxError.place.column == syntaxError.contextPlace.column {
+            return .keyAmongItems(
+                self.file.text(of: key),
+                at: key,
+                list: self.span(syntaxError.contextPlace, length: 1)
+            )
         }
-        return .indentation(self.file.text(of: key), at: key, mapping: self.enclosing(trouble))
+        return .indentation(self.file.text(of: key), at: key, mapping: self.enclosing(syntaxError))
     }
 
-    private func unfinishedFlow(_ trouble: YAMLSyntaxError) -> Diagnostic {
-        let isList = trouble.problem.hasSuffix("']'")
-        let opening = self.span(trouble.contextPlace, length: 1)
-        let isAtEnd = trouble.place.offset >= self.file.utf8.count
-        if isAtEnd || trouble.place.line > trouble.contextPlace.line {
+    private func unfinishedFlow(_ syntaxError: YAMLSyntaxError) -> Diagnostic {
+        let isList = syntaxError.problem.hasSuffix("']'")
+        let opening = self.span(syntaxError.contextPlace, length: 1)
+        let isAtEnd = syntaxError.place.offset >= self.file.utf8.count
+        if isAtEnd || syntaxError.place.line > syntaxError.contextPlace.line {
             return .bracketNotClosed(
                 isList ? "[" : "{",
                 at: opening,
-                end: isAtEnd ? nil : self.firstWord(ofLine: trouble.place.line)
+                end: isAtEnd ? nil : self.firstWord(ofLine: syntaxError.place.line)
             )
         }
-        let before = self.file.utf8[trouble.contextPlace.offset..<trouble.place.offset]
+        let before = self.file.utf8[syntaxError.contextPlace.offset..<syntaxError.place.offset]
         return .separatorMissing(
             isList ? "]" : "}",
-            at: self.span(trouble.place, length: 1),
+            at: self.span(syntaxError.place, length: 1),
             opening: opening,
             isExpression: before.last == UInt8(ascii: "$")
         )
     }
 
-    private func missingValue(_ trouble: YAMLSyntaxError) -> Diagnostic {
-        guard trouble.place.offset < self.file.utf8.count else {
+    private func missingValue(_ syntaxError: YAMLSyntaxError) -> Diagnostic {
+        guard syntaxError.place.offset < self.file.utf8.count else {
             guard let open = self.innermost, open.isFlow else {
-                return .notYAML("the file ends where a value should be", at: self.span(trouble.place, length: 0))
+                return .notYAML("the file ends where a value should be", at: self.span(syntaxError.place, length: 0))
             }
             return .bracketNotClosed(open.isMapping ? "{" : "[", at: self.span(open.start, length: 1), end: nil)
         }
-        let character = self.character(trouble.place)
-        let span = self.span(trouble.place, length: 1)
+        let character = self.character(syntaxError.place)
+        let span = self.span(syntaxError.place, length: 1)
         return character == ":" ? .keyIsMissing(at: span) : .strayPunctuation(character, at: span)
     }
 
-    private func missingColon(_ trouble: YAMLSyntaxError) -> Diagnostic {
-        let line = self.file.utf8Range(ofLine: trouble.contextPlace.line)
-        let start = min(trouble.contextPlace.offset, line.upperBound)
+    private func missingColon(_ syntaxError: YAMLSyntaxError) -> Diagnostic {
+        let line = self.file.utf8Range(ofLine: syntaxError.contextPlace.line)
+        let start = min(syntaxError.contextPlace.offset, line.upperBound)
         return self.noColon(in: start..<line.upperBound)
     }
 
@@ -291,9 +303,9 @@ extension YAMLErrorMessages {
     }
 
     /// Returns the collection that the author probably meant to continue, which is the nearest one with a known start.
-    private func enclosing(_ trouble: YAMLSyntaxError) -> SourceSpan? {
-        guard trouble.contextPlace.offset < trouble.place.offset else { return nil }
-        return self.span(trouble.contextPlace, length: 1)
+    private func enclosing(_ syntaxError: YAMLSyntaxError) -> SourceSpan? {
+        guard syntaxError.contextPlace.offset < syntaxError.place.offset else { return nil }
+        return self.span(syntaxError.contextPlace, length: 1)
     }
 
     /// The first `: ` outside quotes.

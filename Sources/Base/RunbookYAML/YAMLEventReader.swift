@@ -82,14 +82,14 @@ struct YAMLSyntaxError: Error {
 
     mutating func next() throws(YAMLSyntaxError) -> YAMLEvent {
         var event = unsafe yaml_event_t()
-        guard unsafe yaml_parser_parse(self.parser, &event) == 1 else { throw self.trouble() }
+        guard unsafe yaml_parser_parse(self.parser, &event) == 1 else { throw self.syntaxError() }
         defer { unsafe yaml_event_delete(&event) }
         let start = unsafe self.position(event.start_mark)
         let end = unsafe self.position(event.end_mark)
         return YAMLEvent(kind: unsafe Self.kind(of: event), start: start, end: end)
     }
 
-    private mutating func trouble() -> YAMLSyntaxError {
+    private mutating func syntaxError() -> YAMLSyntaxError {
         let place = unsafe self.position(self.parser.pointee.problem_mark)
         let contextPlace = unsafe self.position(self.parser.pointee.context_mark)
         return YAMLSyntaxError(

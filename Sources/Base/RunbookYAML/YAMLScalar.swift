@@ -78,7 +78,7 @@ extension YAMLScalar {
     /// An integer beyond 64 bits is a double.
     package var resolved: Resolved {
         guard self.style == .plain else { return .string(self.text) }
-        guard self.mayMeanMore else { return .string(self.text) }
+        guard self.mayBeNonString else { return .string(self.text) }
         switch self.text {
         case "", "~", "null", "Null", "NULL": return .null
         case "true", "True", "TRUE": return .bool(true)
@@ -106,7 +106,7 @@ extension YAMLScalar {
     }
 
     /// Whether the first character allows a value other than text, which rules out most scalars.
-    private var mayMeanMore: Bool {
+    private var mayBeNonString: Bool {
         guard let first = self.text.utf8.first else { return true }
         switch first {
         case UInt8(ascii: "~"), UInt8(ascii: "n"), UInt8(ascii: "N"), UInt8(ascii: "t"), UInt8(ascii: "T"),

@@ -36,12 +36,12 @@ package struct BrokerRegistry: Sendable {
     private static let getLock: Int32 = 36
     private static let setLock: Int32 = 37
 
-    package let folder: String
+    package let directory: String
     /// The ids of all brokers, sorted.
     package let brokers: [Int32]
 
-    package init(folder: String, brokers: some Sequence<Int32>) {
-        self.folder = folder
+    package init(directory: String, brokers: some Sequence<Int32>) {
+        self.directory = directory
         self.brokers = brokers.sorted()
     }
 
@@ -49,7 +49,7 @@ package struct BrokerRegistry: Sendable {
 
     /// Marks a server as running until the returned descriptor is closed.
     func enter(_ id: Int32, asVoter: Bool = false) throws(Refusal) -> Int32 {
-        mkdir(self.folder, 0o700)
+        mkdir(self.directory, 0o700)
         let path = self.path(asVoter ? "\(id).voter" : "\(id)")
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
@@ -161,7 +161,7 @@ package struct BrokerRegistry: Sendable {
         return .seconds(Date().timeIntervalSince1970 - modified)
     }
 
-    private func path(_ name: String) -> String { "\(self.folder)/\(name)" }
+    private func path(_ name: String) -> String { "\(self.directory)/\(name)" }
 
     private func replace(_ name: String, with data: Data) {
         try? data.write(to: URL(fileURLWithPath: self.path(".\(name).\(pthread_self()).\(getpid())")))

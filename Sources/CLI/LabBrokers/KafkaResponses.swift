@@ -13,7 +13,7 @@ package struct KafkaResponses: Sendable {
     let places: [Int32: KafkaListenerAddress]
     let versions: [Int16: ClosedRange<Int16>]
     /// The listeners of the KRaft controllers.
-    var controllerPlaces: [Int32: KafkaListenerAddress] = [:]
+    var controllerAddresses: [Int32: KafkaListenerAddress] = [:]
 
     package init(
         scene: ScriptedCluster,
@@ -145,7 +145,7 @@ package struct KafkaResponses: Sendable {
             answer.add(text: isMe ? nil : "Unexpected broker id")
             answer.add(resource.kind)
             answer.add(text: resource.name)
-            answer.add(list: resource.kind == 2 ? [self.scene.leastInSync[resource.name] ?? 1] : []) { answer, least in
+            answer.add(list: resource.kind == 2 ? [self.scene.minInSync[resource.name] ?? 1] : []) { answer, least in
                 answer.add(text: "min.insync.replicas")
                 answer.add(text: "\(least)")
                 answer.add(UInt8(0), UInt8(5), UInt8(0))
@@ -221,8 +221,8 @@ package struct KafkaResponses: Sendable {
                 answer.add(voter.id)
                 answer.add(list: ["CONTROLLER"]) { answer, name in
                     answer.add(text: name)
-                    answer.add(text: self.controllerPlaces[voter.id]?.host ?? "127.0.0.1")
-                    answer.add(self.controllerPlaces[voter.id]?.port ?? 9_093)
+                    answer.add(text: self.controllerAddresses[voter.id]?.host ?? "127.0.0.1")
+                    answer.add(self.controllerAddresses[voter.id]?.port ?? 9_093)
                     answer.addTags()
                 }
                 answer.addTags()
@@ -240,8 +240,8 @@ package struct KafkaResponses: Sendable {
         answer.add(self.scene.controller)
         answer.add(list: self.scene.voters ?? []) { answer, voter in
             answer.add(voter.id)
-            answer.add(text: self.controllerPlaces[voter.id]?.host ?? "127.0.0.1")
-            answer.add(Int32(self.controllerPlaces[voter.id]?.port ?? 9_093))
+            answer.add(text: self.controllerAddresses[voter.id]?.host ?? "127.0.0.1")
+            answer.add(Int32(self.controllerAddresses[voter.id]?.port ?? 9_093))
             answer.add(text: nil)
             answer.addTags()
         }

@@ -41,7 +41,7 @@ package struct ScriptedCluster: Hashable, Sendable {
     /// The KRaft voters, each with the milliseconds since it last caught up, or `nil` in ZooKeeper mode.
     package var voters: [(id: Int32, behind: Int64)]?
     package var topics: [String: [Partition]] = [:]
-    package var leastInSync: [String: Int] = [:]
+    package var minInSync: [String: Int] = [:]
     /// The coordinator and committed offsets of each group.
     package var groups: [String: (coordinator: Int32, commits: [String: [Int32: Int64]])] = [:]
 

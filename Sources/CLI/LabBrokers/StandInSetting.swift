@@ -22,7 +22,7 @@ package struct StandInSetting: Sendable {
     package var id: Int32
     package var clusterID: String
     /// The directory that the cluster's servers share; see ``BrokerRegistry``.
-    package var folder: String
+    package var directory: String
     /// All brokers of the cluster.
     package var places: [Int32: KafkaListenerAddress]
     /// The listeners of all KRaft controllers; empty in ZooKeeper mode.
@@ -40,14 +40,14 @@ package struct StandInSetting: Sendable {
     package var metadataDirectory: String?
     package var timing = Timing()
 
-    package init(id: Int32, clusterID: String, folder: String, places: [Int32: KafkaListenerAddress]) {
+    package init(id: Int32, clusterID: String, directory: String, places: [Int32: KafkaListenerAddress]) {
         self.id = id
         self.clusterID = clusterID
-        self.folder = folder
+        self.directory = directory
         self.places = places
     }
 
-    var hall: BrokerRegistry { BrokerRegistry(folder: self.folder, brokers: self.places.keys) }
+    var hall: BrokerRegistry { BrokerRegistry(directory: self.directory, brokers: self.places.keys) }
     var isKRaft: Bool { !self.voters.isEmpty }
 
     var hasQuorum: Bool {

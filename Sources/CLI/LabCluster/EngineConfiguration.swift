@@ -74,7 +74,7 @@ struct EngineConfiguration: Sendable {
             return []
         }
         var lines = [
-            "settings:", "  kafka_bin: \(Self.quote(setup.home.map { "\($0)/bin" } ?? self.layout.serviceFolder))",
+            "settings:", "  kafka_bin: \(Self.quote(setup.home.map { "\($0)/bin" } ?? self.layout.serviceDirectory))",
             "  bootstrap: \(Self.quote(self.record.bootstrap(self.brokerPort)))",
         ]
         if setup.mode == .zookeeper, !setup.isReal {
@@ -107,11 +107,11 @@ struct EngineConfiguration: Sendable {
     }
 
     private func member(_ member: LabRecord.Host) -> String {
-        let folder = self.layout.host(member.name)
-        let logs = self.record.separatesLogs ? ", log_dir: \(Self.quote(folder.separateLogs))" : ""
+        let directory = self.layout.host(member.name)
+        let logs = self.record.separatesLogs ? ", log_dir: \(Self.quote(directory.separateLogs))" : ""
         return """
                 - { name: \(member.name), host: \(member.address), port: \(self.record.ports.client), datacenter: lab, \
-            voter: true, data_dir: \(Self.quote(folder.data))\(logs), ssh: \(self.ssh(member)) }
+            voter: true, data_dir: \(Self.quote(directory.data))\(logs), ssh: \(self.ssh(member)) }
             """
     }
 

@@ -9,13 +9,13 @@ struct HostConfiguration: Sendable {
     let record: LabRecord
 
     func sshd(for host: LabRecord.Host) -> String {
-        let folder = self.layout.host(host.name)
+        let directory = self.layout.host(host.name)
         // Each host has its own HOME, so that a login's files stay on that host's disk and the real user's ~/.bashrc is
         // not read. Bash reads it for every command that sshd starts, unless SHLVL shows a nested shell.
         return """
             ListenAddress \(host.address)
             Port \(self.record.ports.ssh)
-            HostKey \(folder.hostKey)
+            HostKey \(directory.hostKey)
             AuthorizedKeysFile \(self.layout.identity).pub
             PidFile none
             StrictModes no
@@ -25,7 +25,7 @@ struct HostConfiguration: Sendable {
             PubkeyAuthentication yes
             PermitRootLogin prohibit-password
             AllowUsers \(self.record.loginUser)
-            SetEnv SELFHEAL_LAB=\(self.layout.folder) SELFHEAL_LAB_HOST=\(host.name) HOME=\(folder.home) SHLVL=2
+            SetEnv SELFHEAL_LAB=\(self.layout.directory) SELFHEAL_LAB_HOST=\(host.name) HOME=\(directory.home) SHLVL=2
             MaxStartups 100:30:200
             MaxSessions 20
             UseDNS no
@@ -38,20 +38,20 @@ struct HostConfiguration: Sendable {
     }
 
     func zooKeeper(for member: LabRecord.Host) -> String {
-        let folder = self.layout.host(member.name)
+        let directory = self.layout.host(member.name)
         let ports = self.record.ports
         var lines = [
             // Members detect a silently lost peer within four seconds. With a shorter limit, a busy machine would break
             // the quorum by itself.
             "tickTime=500", "initLimit=40", "syncLimit=\(self.record.setup.isReal ? 20 : 8)",
-            "dataDir=\(folder.data)",
+            "dataDir=\(directory.data)",
         ]
         if self.record.setup.isReal {
             // Kafka asks for sessions of 18 seconds; ZooKeeper's default limit is 20 ticks.
             lines.append("maxSessionTimeout=40000")
         }
         if self.record.separatesLogs {
-            lines.append("dataLogDir=\(folder.separateLogs)")
+            lines.append("dataLogDir=\(directory.separateLogs)")
         }
         lines += [
             "clientPort=\(ports.client)", "clientPortAddress=\(member.address)", "maxClientCnxns=0",
@@ -71,9 +71,9 @@ struct HostConfiguration: Sendable {
     ///
     /// The manifest of Debian's jar lists its dependencies, except for the servlet API and a logging backend.
     func zooKeeperDaemon(for member: LabRecord.Host) -> String {
-        let folder = self.layout.host(member.name)
+        let directory = self.layout.host(member.name)
         let jars = self.programs.jars
-        var classPath = [folder.etc, "\(jars)/zookeeper.jar", "\(jars)/slf4j-log4j12.jar", "\(jars)/log4j-1.2.jar"]
+        var classPath = [directory.etc, "\(jars)/zookeeper.jar", "\(jars)/slf4j-log4j12.jar", "\(jars)/log4j-1.2.jar"]
         if self.options.hasAdminServer {
             classPath.append("\(jars)/servlet-api.jar")
         }
@@ -86,7 +86,7 @@ struct HostConfiguration: Sendable {
         }
         command += [
             "-cp", classPath.joined(separator: ":"), "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-            folder.zooKeeperConfiguration,
+            directory.zooKeeperConfiguration,
         ]
         return ServiceCommand.daemon(
             title: "The ZooKeeper member \(member.name)",
@@ -107,11 +107,13 @@ struct HostConfiguration: Sendable {
     }
 
     func sshdDaemon(for host: LabRecord.Host) -> String {
-        let folder = self.layout.host(host.name)
+        let directory = self.layout.host(host.name)
         return ServiceCommand.daemon(
             title: "The SSH server of \(host.name)",
             needs: [(self.programs.sshd, "openssh-server")],
-            command: [self.programs.sshd, "-D", "-f", folder.sshdConfiguration, "-E", "\(folder.log)/sshd-server.log"]
+            command: [
+                self.programs.sshd, "-D", "-f", directory.sshdConfiguration, "-E", "\(directory.log)/sshd-server.log",
+            ]
         )
     }
 

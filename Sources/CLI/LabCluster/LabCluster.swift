@@ -36,7 +36,7 @@ package struct LabCluster: Sendable {
         }
     }
 
-    package var folder: String { self.layout.folder }
+    package var directory: String { self.layout.directory }
     package var configurationPath: String { self.layout.configuration }
     package var sshConfigurationPath: String { self.layout.sshConfiguration }
     package var serviceCommandPath: String { self.layout.serviceCommand }
@@ -48,9 +48,9 @@ package struct LabCluster: Sendable {
 
     /// Finds the cluster that an earlier `up` built.
     package static func open(
-        _ folder: String = LabOptions.defaultFolder
+        _ directory: String = LabOptions.defaultDirectory
     ) throws(LabError) -> LabCluster {
-        let layout = Layout(folder: folder)
+        let layout = Layout(directory: directory)
         try layout.requireMarker()
         return try LabCluster(layout: layout, record: LabRecord.read(from: layout))
     }

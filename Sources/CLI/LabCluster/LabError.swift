@@ -11,7 +11,7 @@ package struct LabError: Error, Hashable, Sendable, CustomStringConvertible {
         /// The options contradict themselves or go beyond a limit.
         case badOption
         /// The directory is not empty.
-        case folderTaken
+        case directoryTaken = "folderTaken"
         /// The directory is not a lab, or belongs to another user.
         case notALab
         /// No loopback network is free on all the ports.

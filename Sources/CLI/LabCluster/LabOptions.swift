@@ -34,7 +34,7 @@ package struct LabOptions: Hashable, Sendable {
     ///
     /// It must be absolute and contain only letters, digits and `. _ / + @ -`, because it is written into configuration
     /// files with four different syntaxes.
-    package var folder: String
+    package var directory: String
     /// The ensemble size, 3 or 5.
     ///
     /// An even ensemble tolerates no more failures than the next smaller odd one.
@@ -62,26 +62,26 @@ package struct LabOptions: Hashable, Sendable {
     /// How long the ensemble may take until it serves.
     package var startTimeout: Duration = .seconds(120)
 
-    package init(folder: String = Self.defaultFolder, standInCommand: [String]) {
-        self.folder = folder
+    package init(directory: String = Self.defaultDirectory, standInCommand: [String]) {
+        self.directory = directory
         self.standInCommand = standInCommand
     }
 
     /// `selfheal-lab-USER` in the temporary directory, which gives each user one default lab.
-    package static var defaultFolder: String {
+    package static var defaultDirectory: String {
         let temporary = ProcessInfo.processInfo.environment["TMPDIR"] ?? ""
         let base = temporary.hasPrefix("/") ? temporary : "/tmp"
         return (base.hasSuffix("/") ? String(base.dropLast()) : base) + "/selfheal-lab-\(UnixUser.current.name)"
     }
 
     func validate() throws(LabError) {
-        guard self.folder.hasPrefix("/"), self.folder.count > 1, !self.folder.hasSuffix("/") else {
+        guard self.directory.hasPrefix("/"), self.directory.count > 1, !self.directory.hasSuffix("/") else {
             throw LabError(
                 .badOption,
-                "'\(self.folder)' must be an absolute path without a trailing slash"
+                "'\(self.directory)' must be an absolute path without a trailing slash"
             )
         }
-        let plain = self.folder.utf8.allSatisfy { byte in
+        let plain = self.directory.utf8.allSatisfy { byte in
             switch byte {
             case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
                 UInt8(ascii: "0")...UInt8(ascii: "9"):
@@ -89,10 +89,10 @@ package struct LabOptions: Hashable, Sendable {
             default: "._/+@-".utf8.contains(byte)
             }
         }
-        guard plain, !self.folder.split(separator: "/").contains("..") else {
+        guard plain, !self.directory.split(separator: "/").contains("..") else {
             throw LabError(
                 .badOption,
-                "the path '\(self.folder)' may contain only letters, digits and . _ / + @ -; choose another "
+                "the path '\(self.directory)' may contain only letters, digits and . _ / + @ -; choose another "
                     + "directory"
             )
         }

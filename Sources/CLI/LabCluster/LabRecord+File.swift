@@ -9,7 +9,7 @@ extension LabRecord {
         guard let bytes = Files.read(layout.record) else {
             throw LabError(
                 .notALab,
-                "'\(layout.folder)' does not contain a complete lab; start one with 'selfheal lab "
+                "'\(layout.directory)' does not contain a complete lab; start one with 'selfheal lab "
                     + "up\(layout.option)', or clean up with 'selfheal lab down\(layout.option)'"
             )
         }

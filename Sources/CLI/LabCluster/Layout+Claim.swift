@@ -15,25 +15,25 @@ extension Layout {
     ///
     /// It is empty for the default lab.
     package var option: String {
-        self.folder == LabOptions.defaultFolder ? "" : " --folder \(ShellWords.quote(self.folder))"
+        self.directory == LabOptions.defaultDirectory ? "" : " --folder \(ShellWords.quote(self.directory))"
     }
 
     /// Claims a directory that does not exist or is empty.
     func claim() throws(LabError) {
-        if mkdir(self.folder, 0o700) != 0 {
+        if mkdir(self.directory, 0o700) != 0 {
             guard errno == EEXIST else {
-                throw LabError(.file, "the directory '\(self.folder)' cannot be created: \(Files.reason())")
+                throw LabError(.file, "the directory '\(self.directory)' cannot be created: \(Files.reason())")
             }
-            try self.requireOwnFolder(else: .folderTaken)
+            try self.requireOwnDirectory(else: .directoryTaken)
             guard !Files.exists(self.marker) else {
                 throw LabError(
-                    .folderTaken,
-                    "there is already a lab in '\(self.folder)'; remove it first with 'selfheal lab "
+                    .directoryTaken,
+                    "there is already a lab in '\(self.directory)'; remove it first with 'selfheal lab "
                         + "down\(self.option)'"
                 )
             }
-            guard Files.names(in: self.folder).isEmpty else {
-                throw LabError(.folderTaken, "the directory '\(self.folder)' is not empty; choose another one")
+            guard Files.names(in: self.directory).isEmpty else {
+                throw LabError(.directoryTaken, "the directory '\(self.directory)' is not empty; choose another one")
             }
         }
         // If two processes race, only one creates the marker.
@@ -41,25 +41,25 @@ extension Layout {
     }
 
     func requireMarker() throws(LabError) {
-        guard Files.exists(self.folder) else {
+        guard Files.exists(self.directory) else {
             throw LabError(
                 .notALab,
-                "there is no lab in '\(self.folder)'; start one with 'selfheal lab up\(self.option)'"
+                "there is no lab in '\(self.directory)'; start one with 'selfheal lab up\(self.option)'"
             )
         }
-        try self.requireOwnFolder(else: .notALab)
+        try self.requireOwnDirectory(else: .notALab)
         guard Files.exists(self.marker) else {
-            throw LabError(.notALab, "'\(self.folder)' is not a lab, so it was not changed")
+            throw LabError(.notALab, "'\(self.directory)' is not a lab, so it was not changed")
         }
     }
 
-    private func requireOwnFolder(else code: LabError.Code) throws(LabError) {
+    private func requireOwnDirectory(else code: LabError.Code) throws(LabError) {
         var status = stat()
-        guard lstat(self.folder, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else {
-            throw LabError(code, "'\(self.folder)' is not a directory; choose another one")
+        guard lstat(self.directory, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else {
+            throw LabError(code, "'\(self.directory)' is not a directory; choose another one")
         }
         guard status.st_uid == geteuid() else {
-            throw LabError(code, "'\(self.folder)' belongs to another user; choose another directory")
+            throw LabError(code, "'\(self.directory)' belongs to another user; choose another directory")
         }
     }
 }

@@ -18,51 +18,51 @@
 ///     data/  log/  run/  etc/  home/  services/
 /// ```
 struct Layout: Hashable, Sendable {
-    let folder: String
+    let directory: String
 
-    var marker: String { "\(self.folder)/.selfheal-lab" }
-    var record: String { "\(self.folder)/lab.json" }
-    var recordLock: String { "\(self.folder)/lab.lock" }
-    var configuration: String { "\(self.folder)/selfheal.yaml" }
-    var sshConfiguration: String { "\(self.folder)/ssh_config" }
-    var knownHosts: String { "\(self.folder)/known_hosts" }
-    var identity: String { "\(self.folder)/id_ed25519" }
-    var serviceFolder: String { "\(self.folder)/bin" }
-    var serviceCommand: String { "\(self.serviceFolder)/service" }
-    var store: String { "\(self.folder)/store" }
-    var notices: String { "\(self.folder)/notices.jsonl" }
+    var marker: String { "\(self.directory)/.selfheal-lab" }
+    var record: String { "\(self.directory)/lab.json" }
+    var recordLock: String { "\(self.directory)/lab.lock" }
+    var configuration: String { "\(self.directory)/selfheal.yaml" }
+    var sshConfiguration: String { "\(self.directory)/ssh_config" }
+    var knownHosts: String { "\(self.directory)/known_hosts" }
+    var identity: String { "\(self.directory)/id_ed25519" }
+    var serviceDirectory: String { "\(self.directory)/bin" }
+    var serviceCommand: String { "\(self.serviceDirectory)/service" }
+    var store: String { "\(self.directory)/store" }
+    var notices: String { "\(self.directory)/notices.jsonl" }
     /// The directory in which the stand-in brokers share their state.
-    var brokerHall: String { "\(self.folder)/brokers" }
-    var backups: String { "\(self.folder)/backups" }
-    var loginCommand: String { "\(self.serviceFolder)/login" }
-    var kafkaCommand: String { "\(self.serviceFolder)/kafka" }
-    var kafkaEnvironment: String { "\(self.folder)/kafka.env" }
-    var kafkaPassword: String { "\(self.folder)/kafka-password" }
+    var brokerRegistry: String { "\(self.directory)/brokers" }
+    var backups: String { "\(self.directory)/backups" }
+    var loginCommand: String { "\(self.serviceDirectory)/login" }
+    var kafkaCommand: String { "\(self.serviceDirectory)/kafka" }
+    var kafkaEnvironment: String { "\(self.directory)/kafka.env" }
+    var kafkaPassword: String { "\(self.directory)/kafka-password" }
     /// The client properties for the SASL listener.
-    var commandConfiguration: String { "\(self.folder)/client.properties" }
-    var hosts: String { "\(self.folder)/hosts" }
+    var commandConfiguration: String { "\(self.directory)/client.properties" }
+    var hosts: String { "\(self.directory)/hosts" }
 
-    func host(_ name: String) -> HostLayout { HostLayout(folder: "\(self.hosts)/\(name)") }
+    func host(_ name: String) -> HostLayout { HostLayout(directory: "\(self.hosts)/\(name)") }
 }
 
 /// One host's directory, which represents its disk.
 struct HostLayout: Hashable, Sendable {
-    let folder: String
+    let directory: String
 
-    var data: String { "\(self.folder)/data" }
+    var data: String { "\(self.directory)/data" }
     /// The directory of the transaction logs, if they are kept separately.
-    var separateLogs: String { "\(self.folder)/datalog" }
-    var log: String { "\(self.folder)/log" }
-    var run: String { "\(self.folder)/run" }
-    var etc: String { "\(self.folder)/etc" }
-    var home: String { "\(self.folder)/home" }
-    var services: String { "\(self.folder)/services" }
+    var separateLogs: String { "\(self.directory)/datalog" }
+    var log: String { "\(self.directory)/log" }
+    var run: String { "\(self.directory)/run" }
+    var etc: String { "\(self.directory)/etc" }
+    var home: String { "\(self.directory)/home" }
+    var services: String { "\(self.directory)/services" }
     var hostKey: String { "\(self.etc)/ssh_host_ed25519_key" }
     var sshdConfiguration: String { "\(self.etc)/sshd_config" }
     var zooKeeperConfiguration: String { "\(self.etc)/zoo.cfg" }
     var kafkaConfiguration: String { "\(self.etc)/server.properties" }
     /// KRaft's `metadata.log.dir`.
-    var metadata: String { "\(self.folder)/metadata" }
+    var metadata: String { "\(self.directory)/metadata" }
     var loggingConfiguration: String { "\(self.etc)/log4j.properties" }
 
     var all: [String] { [self.data, self.log, self.run, self.etc, self.home, self.services] }

@@ -27,7 +27,7 @@ enum ServiceCommand {
         # missing.
         set -u
 
-        lab=\#(Shell.quote(layout.folder))
+        lab=\#(Shell.quote(layout.directory))
         setsid=\#(Shell.quote(programs.setsid))
         flock=\#(Shell.quote(programs.flock))
 

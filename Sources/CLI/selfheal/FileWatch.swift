@@ -19,7 +19,7 @@ struct FileWatch {
     /// The debounce interval.
     ///
     /// Editors write a file in several steps, and events within this interval count as one change.
-    private static let settlingMilliseconds: Int32 = 50
+    private static let debounceMilliseconds: Int32 = 50
     /// The limit on debounce rounds, so that a file that changes constantly is still reported.
     private static let roundLimit = 20
 
@@ -36,10 +36,10 @@ struct FileWatch {
     mutating func add(_ files: [String]) throws {
         let events = UInt32(IN_CLOSE_WRITE | IN_MOVED_TO | IN_CREATE | IN_DELETE)
         for file in Set(files).subtracting(self.files.values.joined()) {
-            let folder = TextFile.folder(of: file)
-            let watch = inotify_add_watch(self.descriptor, folder, events)
+            let directory = TextFile.directory(of: file)
+            let watch = inotify_add_watch(self.descriptor, directory, events)
             guard watch >= 0 else {
-                throw Self.failure("cannot watch \(folder)")
+                throw Self.failure("cannot watch \(directory)")
             }
             self.files[watch, default: []].append(file)
         }
@@ -51,7 +51,7 @@ struct FileWatch {
         while true {
             var changed = try self.read()
             var input = pollfd(fd: self.descriptor, events: Int16(POLLIN), revents: 0)
-            for _ in 0..<Self.roundLimit where poll(&input, 1, Self.settlingMilliseconds) > 0 {
+            for _ in 0..<Self.roundLimit where poll(&input, 1, Self.debounceMilliseconds) > 0 {
                 changed.formUnion(try self.read())
             }
             if !changed.isEmpty {
@@ -91,7 +91,7 @@ struct FileWatch {
     }
 
     private static func failure(_ what: String) -> any Error {
-        Terminal.say("\(what): \(String(cString: strerror(errno)).lowercased())")
+        Terminal.printMessage("\(what): \(String(cString: strerror(errno)).lowercased())")
         return ExitCode.weFailed
     }
 }

@@ -10,7 +10,7 @@ enum Main {
     static func main() async {
         let words = Array(CommandLine.arguments.dropFirst())
         if let complaint = Self.unknownCommand(words) {
-            Terminal.say(complaint)
+            Terminal.printMessage(complaint)
             Selfheal.exit(withError: ExitCode.askedWrongly)
         }
         do {
@@ -24,7 +24,7 @@ enum Main {
             guard Selfheal.exitCode(for: error) == .validationFailure else {
                 Selfheal.exit(withError: error)
             }
-            Terminal.say(Selfheal.fullMessage(for: error))
+            Terminal.printMessage(Selfheal.fullMessage(for: error))
             Selfheal.exit(withError: ExitCode.askedWrongly)
         }
     }

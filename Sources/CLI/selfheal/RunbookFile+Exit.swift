@@ -10,7 +10,7 @@ import RunbookSource
 extension RunbookFile {
     /// The exit status of a command that needs a plan and has none.
     var failure: ExitCode {
-        self.isUnreadable ? .askedWrongly : .answerIsNo
+        self.isUnreadable ? .askedWrongly : .negativeResult
     }
 
     /// Loads a plan, or prints the diagnostics and exits with status 1.
@@ -20,7 +20,7 @@ extension RunbookFile {
         let loaded = self.load(path)
         guard let plan = loaded.plan else {
             switch format {
-            case .text: Terminal.say(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
+            case .text: Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
             case .json:
                 let diagnostics = JSONMember("diagnostics", .array(loaded.diagnostics.map(\.json)))
                 Terminal.output(JSON.object([JSONMember("proved", .bool(false)), diagnostics]).prettyText)

@@ -14,8 +14,8 @@ enum SharedFiles {
     private static let levels = 6
 
     static func read(_ path: String) -> [UInt8]? {
-        for folder in self.folders {
-            if case .success(let bytes) = TextFile.read("\(folder)/\(path)") {
+        for directory in self.directories {
+            if case .success(let bytes) = TextFile.read("\(directory)/\(path)") {
                 return bytes
             }
         }
@@ -23,17 +23,17 @@ enum SharedFiles {
     }
 
     /// Returns the directory with this path in the working directory, or else the one that ships with the program.
-    static func folder(_ path: String) -> String {
-        ([path] + self.folders.map { "\($0)/\(path)" }).first { !TestFiles.names(in: $0).isEmpty } ?? path
+    static func directory(_ path: String) -> String {
+        ([path] + self.directories.map { "\($0)/\(path)" }).first { !TestFiles.names(in: $0).isEmpty } ?? path
     }
 
-    private static var folders: [String] {
-        var folders = [Environment["SELFHEAL_SHARE"]].compactMap { $0 }
-        var folder = (try? ExecutablePath.own()).map { TextFile.folder(of: $0) } ?? "."
-        for _ in 0..<self.levels where folder != "/" {
-            folders += ["\(folder)/share/selfheal", folder]
-            folder = TextFile.folder(of: folder)
+    private static var directories: [String] {
+        var directories = [Environment["SELFHEAL_SHARE"]].compactMap { $0 }
+        var directory = (try? ExecutablePath.own()).map { TextFile.directory(of: $0) } ?? "."
+        for _ in 0..<self.levels where directory != "/" {
+            directories += ["\(directory)/share/selfheal", directory]
+            directory = TextFile.directory(of: directory)
         }
-        return folders
+        return directories
     }
 }

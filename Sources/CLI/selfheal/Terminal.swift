@@ -32,7 +32,7 @@ enum Terminal {
     }
 
     /// Returns the column at which to wrap messages, or `nil` if the descriptor is not a terminal.
-    static func breakingWidth(of descriptor: Int32) -> Int? {
+    static func wrapWidth(of descriptor: Int32) -> Int? {
         isatty(descriptor) == 1 ? self.width(of: descriptor) : nil
     }
 
@@ -44,7 +44,7 @@ enum Terminal {
     /// Writes a message to standard error.
     ///
     /// An active prompt is printed again below it.
-    static func say(_ text: String) {
+    static func printMessage(_ text: String) {
         let question = self.question.withLock { $0 }
         let cleared = question.isEmpty ? "" : "\r\u{1B}[K"
         self.write(cleared + text + "\n" + question, to: STDERR_FILENO)
@@ -95,7 +95,7 @@ enum Terminal {
 
 /// The exit statuses: success, negative result, usage error and internal failure.
 extension ExitCode {
-    static let answerIsNo = ExitCode(1)
+    static let negativeResult = ExitCode(1)
     static let askedWrongly = ExitCode(2)
     static let weFailed = ExitCode(3)
 }

@@ -12,7 +12,7 @@ package struct MonitorSettings: Hashable, Settings {
     /// The probe timeout.
     package var timeout = Milliseconds.seconds(3)
     /// The upper bound of the adaptive timeout for slow nodes, or `nil` to use `timeout` for all nodes.
-    package var longestTimeout: Milliseconds?
+    package var maxTimeout: Milliseconds?
     /// The number of consecutive probe results needed to change a node's health (hysteresis).
     package var downAfter = 2
     package var upAfter = 2
@@ -20,15 +20,15 @@ package struct MonitorSettings: Hashable, Settings {
     package var width = 256
 
     /// The approvers of triggered runs that need approval to start.
-    package var askFrom: [Approver] = []
-    package var askFor = Milliseconds.minutes(30)
+    package var entryApprovers: [Approver] = []
+    package var approvalTimeout = Milliseconds.minutes(30)
     /// The channels that are notified of the daemon's decisions.
     package var channels: [String] = []
 
     /// The default time from the end of a triggered run to the next run of the same runbook.
     package var cooldown = Milliseconds.minutes(10)
     /// The minimum cooldown, which triggers cannot override.
-    package var leastCooldown = Milliseconds.zero
+    package var minCooldown = Milliseconds.zero
     /// The maximum number of concurrent triggered runs.
     ///
     /// Runs that wait for approval do not count.
@@ -42,7 +42,7 @@ package struct MonitorSettings: Hashable, Settings {
     package var limitWindow = Milliseconds.minutes(60)
 
     // The circuit breaker against healing the same failure repeatedly.
-    package var brakeWindow = Milliseconds.minutes(60)
+    package var breakerWindow = Milliseconds.minutes(60)
     /// The number of triggered runs within the window after which the next one needs approval.
     package var startsBeforeAsking = 1
     /// The number of triggered runs within the window after which further starts are refused.
@@ -83,11 +83,11 @@ package struct MonitorSettings: Hashable, Settings {
     /// Additional queue capacity for runbooks with few waiting alerts.
     package static let alertReserve = 1_000
 
-    /// The maximum number of notifications within ``tellWindow``.
+    /// The maximum number of notifications within ``notificationWindow``.
     ///
     /// Further ones are counted, and the count is added to the next one.
-    package static let tellLimit = 20
-    package static let tellWindow = Milliseconds.minutes(10)
+    package static let notificationLimit = 20
+    package static let notificationWindow = Milliseconds.minutes(10)
 }
 
 /// The retention policy for ended runs.
@@ -109,7 +109,7 @@ package struct Retention: Hashable, Sendable {
     /// The allowed values of `runs`.
     package static let runRange = 10...1_000_000
 
-    package var isAnything: Bool {
+    package var isEnabled: Bool {
         self.age != nil || self.runs != nil
     }
 
@@ -157,7 +157,7 @@ extension MonitorSettings {
             "If more than this percentage of a runbook's nodes are down, it starts only with 'mass_failure: true' and an approval."
         ),
         Key("limit", .table(limitKeys), "The rate limit on triggered runs of all runbooks together."),
-        Key("brake", .table(brakeKeys), "The circuit breaker for repeated runs of one runbook."),
+        Key("brake", .table(circuitBreakerKeys), "The circuit breaker for repeated runs of one runbook."),
         Key("flap", .table(flapKeys), "Flap detection. The state of a flapping node is unknown until it is stable."),
         Key("touch", .table(touchKeys), "Blast-radius limits, for manual and triggered runs."),
         Key("alert_expiry", period, \Self.alertExpiry, "A waiting alert expires if it is not repeated for this long."),
@@ -191,7 +191,12 @@ extension MonitorSettings {
         "ask",
         [
             Key("from", .texts, "The approvers, as role:NAME or person:NAME. One approval is enough."),
-            Key("timeout", period, \Self.askFor, "The time to answer. After it the run ends without any action."),
+            Key(
+                "timeout",
+                period,
+                \Self.approvalTimeout,
+                "The time to answer. After it the run ends without any action."
+            ),
         ]
     )
 
@@ -203,7 +208,7 @@ extension MonitorSettings {
         ]
     )
 
-    private static let brakeKeys = KeyTable(
+    private static let circuitBreakerKeys = KeyTable(
         "brake",
         [
             Key(
@@ -224,7 +229,7 @@ extension MonitorSettings {
                 \Self.failuresBeforeHolding,
                 "After this many unsuccessful runs in a row, the next waits."
             ),
-            Key("within", period, \Self.brakeWindow, "The length of the window."),
+            Key("within", period, \Self.breakerWindow, "The length of the window."),
         ]
     )
 

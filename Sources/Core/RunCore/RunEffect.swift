@@ -20,7 +20,7 @@ package enum RunEffect: Hashable, Sendable {
     case stop(EffectID)
     indirect case openGate(Gate)
     case closeGate(StepKey)
-    indirect case tell(Notice)
+    indirect case notify(Notice)
     case note(RunNote)
     case finish(RunOutcome, reason: String)
 }
@@ -120,7 +120,7 @@ package struct Action: Hashable, Sendable {
     /// Whether secrets were substituted into it, which happens only when it is sent.
     package var holdsSecrets = false
     /// The time at which the machine requested it, which is a lower bound on its start.
-    package var askedAt: Instant
+    package var requestedAt: Instant
 
     package init(
         effect: EffectID,
@@ -134,11 +134,11 @@ package struct Action: Hashable, Sendable {
         timeout: Milliseconds,
         setting: Setting = Setting(),
         outputLimit: Int = CommandReport.outputLimit,
-        askedAt: Instant
+        requestedAt: Instant
     ) {
         self.setting = setting
         self.outputLimit = outputLimit
-        self.askedAt = askedAt
+        self.requestedAt = requestedAt
         self.effect = effect
         self.step = step
         self.target = target
@@ -170,7 +170,7 @@ package struct Gate: Hashable, Sendable {
 
 package struct Notice: Hashable, Sendable {
     /// The longest that a delivery takes: 30 seconds of attempts and 2 minutes of waiting for a rate limit.
-    package static let longestDelivery = Milliseconds.seconds(150)
+    package static let maxDeliveryTime = Milliseconds.seconds(150)
 
     package var id: NoticeID
     package var step: StepKey?

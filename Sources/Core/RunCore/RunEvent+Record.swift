@@ -31,7 +31,7 @@ extension RunEvent {
         case began = "effect.began"
         case ended = "effect.ended"
         case voted = "gate.voted"
-        case told = "notice.told"
+        case notified = "notice.told"
         case clockReached = "clock.reached"
         case cancelRequested = "run.cancel_requested"
         case settled = "effect.settled"
@@ -73,10 +73,10 @@ extension RunEvent {
             writer.field("step", step.text)
             vote.write(to: &writer)
             return .voted
-        case .told(let notice, let deliveries, _):
+        case .notified(let notice, let deliveries, _):
             writer.field("notice", notice.text)
             Self.write(deliveries, to: &writer)
-            return .told
+            return .notified
         case .cancelRequested(let person, let because, _):
             writer.field("by", person.text)
             writer.field("because", because)
@@ -161,7 +161,8 @@ extension RunEvent {
         case .began: self = .began(EffectID(try reader.text("effect")), at: at)
         case .ended: self = .ended(EffectID(try reader.text("effect")), try CommandReport(reader), at: at)
         case .voted: self = .voted(StepKey(try reader.text("step")), try Vote(reader), at: at)
-        case .told: self = .told(NoticeID(try reader.text("notice")), deliveries: try reader.deliveries(), at: at)
+        case .notified:
+            self = .notified(NoticeID(try reader.text("notice")), deliveries: try reader.deliveries(), at: at)
         case .cancelRequested:
             self = .cancelRequested(
                 by: PersonName(try reader.text("by")),

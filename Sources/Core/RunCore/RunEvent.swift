@@ -21,7 +21,7 @@ package enum RunEvent: Hashable, Sendable {
     case began(EffectID, at: Instant)
     case ended(EffectID, CommandReport, at: Instant)
     case voted(StepKey, Vote, at: Instant)
-    case told(NoticeID, deliveries: [Delivery], at: Instant)
+    case notified(NoticeID, deliveries: [Delivery], at: Instant)
     case clockReached(at: Instant)
     case cancelRequested(by: PersonName, because: String, at: Instant)
     /// An operator resolved a command in doubt.
@@ -35,7 +35,7 @@ package enum RunEvent: Hashable, Sendable {
         switch self {
         case .started(let at), .refused(_, let at), .resumed(let at), .observed(_, _, let at), .probed(_, _, let at),
             .began(_, let at),
-            .ended(_, _, let at), .voted(_, _, let at), .told(_, _, let at), .clockReached(let at),
+            .ended(_, _, let at), .voted(_, _, let at), .notified(_, _, let at), .clockReached(let at),
             .cancelRequested(_, _, let at), .settled(_, _, let at),
             .triggerCleared(_, let at):
             at
@@ -46,7 +46,8 @@ package enum RunEvent: Hashable, Sendable {
     var effect: EffectID? {
         switch self {
         case .began(let effect, _), .ended(let effect, _, _): effect
-        case .started, .refused, .resumed, .observed, .probed, .voted, .told, .clockReached, .cancelRequested, .settled,
+        case .started, .refused, .resumed, .observed, .probed, .voted, .notified, .clockReached, .cancelRequested,
+            .settled,
             .triggerCleared:
             nil
         }

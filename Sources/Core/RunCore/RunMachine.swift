@@ -16,7 +16,7 @@ package import RunVocabulary
 package struct RunMachine: Hashable, Sendable {
     private enum Stage: Hashable, Sendable {
         case ready
-        case walking(RunbookMachine)
+        case running(RunbookMachine)
         case over(RunOutcome)
     }
 
@@ -45,7 +45,7 @@ package struct RunMachine: Hashable, Sendable {
 
     /// When the driver must send `clockReached`, at the latest.
     package var wakeAt: Instant? {
-        guard case .walking(let runbook) = self.stage else {
+        guard case .running(let runbook) = self.stage else {
             return nil
         }
         var moments = [runbook.wakeAt].compactMap { $0 }
@@ -74,19 +74,19 @@ package struct RunMachine: Hashable, Sendable {
         case (.ready, _):
             throw ReplayError("the first event of a run must be 'started'")
         case (.over, .settled(let key, let settlement, _)):
-            self.settleWhatIsLeft(key, settlement)
+            self.settleAfterEnd(key, settlement)
         case (.over, _):
             self.context.note(.ignored(.alreadyEnded))
-        case (.walking, .started), (.walking, .refused):
+        case (.running, .started), (.running, .refused):
             throw ReplayError("the run was started twice")
-        case (.walking, .cancelRequested(let person, let because, _)):
+        case (.running, .cancelRequested(let person, let because, _)):
             self.cancel(by: person, because: because)
         // This is informational. The run's own probes, or an operator, decide whether it matters.
-        case (.walking, .triggerCleared): break
-        case (.walking, .resumed):
+        case (.running, .triggerCleared): break
+        case (.running, .resumed):
             self.move { runbook, context in runbook.resume(&context) }
-        case (.walking, _):
-            self.refuseStray(event)
+        case (.running, _):
+            self.noteUnexpectedInput(event)
             self.move { runbook, context in runbook.handle(event, &context) }
         }
         while self.context.hasFreeTurn() {
@@ -98,7 +98,7 @@ package struct RunMachine: Hashable, Sendable {
 
     /// Calls `body` with every running step, outer steps first.
     private func visit(_ body: (StepMachine) -> Void) {
-        if case .walking(let runbook) = self.stage {
+        if case .running(let runbook) = self.stage {
             runbook.visit(body)
         }
     }
@@ -107,37 +107,37 @@ package struct RunMachine: Hashable, Sendable {
         self.context.startedAt = self.context.now
         self.context.resolveSelections()
         let runbook = RunbookMachine(self.context.plan.runbookRegions, startedAt: self.context.now)
-        self.stage = .walking(runbook)
+        self.stage = .running(runbook)
         self.move { runbook, context in runbook.begin(&context) }
     }
 
     private mutating func move(_ body: (inout RunbookMachine, inout RunContext) -> RunbookMachine.Ending?) {
-        guard case .walking(var runbook) = self.stage else {
+        guard case .running(var runbook) = self.stage else {
             return
         }
         // Release the reference, so that the machine is mutated in place.
         self.stage = .ready
-        self.context.makeRoomForScopes()
+        self.context.reserveScopeCapacity()
         let ending = body(&runbook, &self.context)
-        self.stage = .walking(runbook)
+        self.stage = .running(runbook)
         if let ending {
             self.stage = .over(ending.outcome)
             if ending.outcome == .succeeded || ending.outcome == .notNeeded {
-                self.context.forgetDoubts()
+                self.context.clearDoubts()
             }
             self.context.ask(for: .finish(ending.outcome, reason: self.context.reason))
         }
     }
 
     private mutating func cancel(by person: PersonName, because: String) {
-        guard case .walking(let runbook) = self.stage else {
+        guard case .running(let runbook) = self.stage else {
             return
         }
         guard !runbook.isCancelled else {
             self.context.note(.ignored(.notWaitedFor("the run is already being cancelled")))
             return
         }
-        guard !runbook.isAtItsEnd else {
+        guard !runbook.isFinalizing else {
             self.context.note(.ignored(.notWaitedFor("the run is finishing: only 'finally' is left")))
             return
         }
@@ -153,7 +153,7 @@ package struct RunMachine: Hashable, Sendable {
     /// Records the resolution of a doubt after the run has ended.
     ///
     /// It has no further effect.
-    private mutating func settleWhatIsLeft(_ key: StepKey, _ settlement: Settlement) {
+    private mutating func settleAfterEnd(_ key: StepKey, _ settlement: Settlement) {
         let left = self.context.leftInDoubt.filter { doubt in
             doubt.step == key && (settlement.target == nil || doubt.target == settlement.target)
         }
@@ -167,7 +167,7 @@ package struct RunMachine: Hashable, Sendable {
     }
 
     /// Notes why a vote or resolution had no step waiting for it.
-    private mutating func refuseStray(_ event: RunEvent) {
+    private mutating func noteUnexpectedInput(_ event: RunEvent) {
         switch event {
         case .voted(let key, let vote, _):
             var isOpen = false
@@ -239,7 +239,7 @@ extension RunMachine {
     }
 
     /// The running steps, innermost last.
-    package var stepsUnderWay: [StepKey] {
+    package var runningSteps: [StepKey] {
         var keys: [StepKey] = []
         self.visit { keys.append($0.key) }
         return keys
@@ -263,7 +263,7 @@ extension RunMachine {
     func mixState(into fingerprint: inout StateFingerprint, _ view: PlanRelevance) {
         switch self.stage {
         case .ready: fingerprint.mix(0)
-        case .walking(let runbook): runbook.mix(into: &fingerprint, view, self.context)
+        case .running(let runbook): runbook.mix(into: &fingerprint, view, self.context)
         case .over(let outcome):
             fingerprint.mix(4)
             fingerprint.mix(outcome.rawValue)
@@ -276,7 +276,7 @@ extension RunMachine {
     ///
     /// The run's deadline applies only there.
     package var isInMain: Bool {
-        if case .walking(let runbook) = self.stage { runbook.isInMain } else { false }
+        if case .running(let runbook) = self.stage { runbook.isInMain } else { false }
     }
 
     /// Calls `body` with every running step.
@@ -288,12 +288,12 @@ extension RunMachine {
 
     /// The moment at which the run's deadline would be enforced, if it still can be.
     var openRunDeadline: Instant? {
-        if case .walking(let runbook) = self.stage { runbook.openDeadline } else { nil }
+        if case .running(let runbook) = self.stage { runbook.openDeadline } else { nil }
     }
 
     /// Returns the run's live state and reachable steps.
     package func ahead(_ view: PlanRelevance) -> PlanRelevance.Live {
-        if case .walking(let runbook) = self.stage { runbook.ahead(view) } else { view.liveAnywhere }
+        if case .running(let runbook) = self.stage { runbook.ahead(view) } else { view.liveAnywhere }
     }
 
     var knowledge: RunContext {

@@ -46,7 +46,7 @@ package struct LanguageServer {
         var document: RunbookDocument
         var version: Int64?
         /// Whether the document has changed since its diagnostics were published.
-        var isUntold = true
+        var needsPublishing = true
     }
 
     /// An error response, with a protocol error code.
@@ -75,7 +75,7 @@ package struct LanguageServer {
 
     /// Handles one message.
     ///
-    /// Call ``tellDiagnostics()`` after handling all pending messages.
+    /// Call ``publishDiagnostics()`` after handling all pending messages.
     package mutating func handle(_ frame: MessageFraming.Frame) -> [JSON] {
         switch frame {
         case .unreadable(let problem):
@@ -124,9 +124,9 @@ package struct LanguageServer {
         case "textDocument/didClose":
             if let uri = parameters["textDocument"]?["uri"]?.stringValue {
                 self.documents[uri] = nil
-                self.doubtCallers(besides: uri)
+                self.invalidateCallers(besides: uri)
             }
-        case "workspace/didChangeWatchedFiles": self.doubtCallers(besides: nil)
+        case "workspace/didChangeWatchedFiles": self.invalidateCallers(besides: nil)
         default: break
         }
     }
@@ -142,7 +142,7 @@ package struct LanguageServer {
             languages: self.configuration.languages
         )
         self.documents[uri] = Open(document: document, version: item["version"]?.intValue)
-        self.doubtCallers(besides: uri)
+        self.invalidateCallers(besides: uri)
     }
 
     private mutating func change(_ parameters: JSON) {
@@ -163,16 +163,16 @@ package struct LanguageServer {
         }
         open.document.edit(file)
         open.version = parameters["textDocument"]?["version"]?.intValue
-        open.isUntold = true
+        open.needsPublishing = true
         self.documents[uri] = open
-        self.doubtCallers(besides: uri)
+        self.invalidateCallers(besides: uri)
     }
 
     /// Marks the documents that call other runbooks as stale, because a callee may have changed.
-    private mutating func doubtCallers(besides uri: String?) {
+    private mutating func invalidateCallers(besides uri: String?) {
         for (other, open) in self.documents where other != uri && !open.document.calls.isEmpty {
             self.documents[other]?.document.edit(open.document.file)
-            self.documents[other]?.isUntold = true
+            self.documents[other]?.needsPublishing = true
         }
     }
 
@@ -198,14 +198,14 @@ package struct LanguageServer {
     // MARK: Diagnostics
 
     /// Returns the diagnostics notifications for all documents that changed since the last call.
-    package mutating func tellDiagnostics() -> [JSON] {
+    package mutating func publishDiagnostics() -> [JSON] {
         var messages: [JSON] = []
         for uri in self.documents.keys.sorted() {
             self.settle(uri)
-            guard let open = self.documents[uri], open.isUntold else {
+            guard let open = self.documents[uri], open.needsPublishing else {
                 continue
             }
-            self.documents[uri]?.isUntold = false
+            self.documents[uri]?.needsPublishing = false
             let positions = TextPositions(file: open.document.file, encoding: self.encoding)
             var parameters = [
                 JSONMember("uri", .string(uri)),

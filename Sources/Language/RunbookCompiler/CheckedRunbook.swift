@@ -56,7 +56,7 @@ package struct CheckedRunbook {
         self.plan = diagnostics.hasErrors ? nil : compiled?.plan
         self.names = compiled?.names
         self.diagnostics = Suppressions.apply(
-            to: CommaSplitValues.merged(diagnostics.inSourceOrder(), in: document.file).withoutEchoes(),
+            to: CommaSplitValues.merged(diagnostics.inSourceOrder(), in: document.file).withoutFollowUps(),
             in: document.file,
             document.root
         )

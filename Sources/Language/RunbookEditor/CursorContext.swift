@@ -43,7 +43,7 @@ package struct CursorContext: Hashable, Sendable {
         self.isComment = reader.isComment
         self.lacksDash = reader.lacksDash
         let inFlow = reader.flow?.steps ?? []
-        reader.readBehind((cursor.line + 1...max(cursor.line + 1, file.lineCount)).lazy.map { file.line($0) })
+        reader.readAfterCursor((cursor.line + 1...max(cursor.line + 1, file.lineCount)).lazy.map { file.line($0) })
         self.siblings = reader.siblings
         self.steps = reader.levels.compactMap { $0.keys["id"] } + inFlow
     }
@@ -104,7 +104,7 @@ private struct ContextReader {
     }
 
     /// Scans the lines after the cursor for further keys of its mapping.
-    mutating func readBehind(_ lines: some Sequence<String>) {
+    mutating func readAfterCursor(_ lines: some Sequence<String>) {
         guard self.flow == nil, let level = self.levels.last, !level.isSequence, level.current == nil else {
             return
         }

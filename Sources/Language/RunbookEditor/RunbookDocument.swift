@@ -162,7 +162,7 @@ extension RunbookDocument {
         guard index.definition(of: mention.symbol) != nil else {
             throw RenameProblem(message: "'\(mention.symbol.name)' is not defined in this file")
         }
-        guard !Naming.wordsOfExpressions.contains(name) else {
+        guard !Naming.expressionKeywords.contains(name) else {
             throw RenameProblem(message: "'\(name)' is reserved in expressions")
         }
         guard Naming.isName(name) else {
@@ -235,7 +235,7 @@ extension RunbookDocument {
     }
 
     private func fixes(for diagnostic: Diagnostic) -> [QuickFix] {
-        if let word = diagnostic.slip?.meant, let span = self.wrongWord(of: diagnostic) {
+        if let word = diagnostic.typo?.meant, let span = self.wrongWord(of: diagnostic) {
             let edit = TextEdit(span: span, text: self.keepingQuotes(word, at: span))
             return [QuickFix(title: "Change to '\(word)'", diagnostic: diagnostic, edits: [edit])]
         }
@@ -277,7 +277,7 @@ extension RunbookDocument {
     /// Returns the part of a diagnostic's range that the suggestion replaces.
     private func wrongWord(of diagnostic: Diagnostic) -> SourceSpan? {
         let text = self.file.text(of: diagnostic.span)
-        guard text != diagnostic.slip?.written else {
+        guard text != diagnostic.typo?.written else {
             return diagnostic.span
         }
         let isOneWord = text.unicodeScalars.allSatisfy {

@@ -14,7 +14,7 @@ extension Diagnostic {
             message: isNumber ? "'\(text)' has no unit" : "'\(text)' is not a valid duration",
             span: span,
             help: isNumber ? "write \(text)s, \(text)m or \(text)h" : "write 500ms, 30s, 5m, 2h, 1d or 1m30s",
-            slip: self.shortened(text).flatMap { $0 == text ? nil : Typo(written: text, meant: $0) }
+            typo: self.shortened(text).flatMap { $0 == text ? nil : Typo(written: text, meant: $0) }
         )
     }
 
@@ -71,7 +71,7 @@ extension Diagnostic {
             severity: .error,
             message: "'\(name)' is not a valid \(what) name",
             span: span,
-            help: Naming.wordsOfExpressions.contains(name)
+            help: Naming.expressionKeywords.contains(name)
                 ? "it is reserved in expressions; choose another name"
                 : "start with a letter a-z, then use a-z, 0-9 and '_', up to 64 characters"
         )
@@ -177,9 +177,9 @@ extension Diagnostic {
         if let act = keys.first(where: { ["start", "stop", "restart"].contains($0) }) {
             diagnostic.help = "write it as 'run: { targets: …, service: …, do: \(act) }'"
         }
-        if let slip = keys.lazy.compactMap({ DidYouMean.slip(for: $0, among: verbs) }).first {
-            diagnostic.slip = slip
-            diagnostic.help = "did you mean '\(slip.meant)' instead of '\(slip.written)'?"
+        if let typo = keys.lazy.compactMap({ DidYouMean.typo(for: $0, among: verbs) }).first {
+            diagnostic.typo = typo
+            diagnostic.help = "did you mean '\(typo.meant)' instead of '\(typo.written)'?"
         }
         return diagnostic
     }
@@ -354,7 +354,7 @@ extension Diagnostic {
             message: problem.message,
             span: span,
             help: problem.help ?? (isUnfinished ? "complete the expression, or remove the last operator" : nil),
-            slip: problem.slip.map { Typo(written: $0.written, meant: $0.meant) }
+            typo: problem.typo.map { Typo(written: $0.written, meant: $0.meant) }
         )
     }
 }

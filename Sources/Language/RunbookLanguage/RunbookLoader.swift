@@ -55,8 +55,8 @@ package struct RunbookLoader: Sendable {
         guard !file.hasPrefix("/") else {
             return self.normal(file)
         }
-        let folder = path.split(separator: "/", omittingEmptySubsequences: false).dropLast().joined(separator: "/")
-        return self.normal(path.contains("/") ? "\(folder)/\(file)" : file)
+        let directory = path.split(separator: "/", omittingEmptySubsequences: false).dropLast().joined(separator: "/")
+        return self.normal(path.contains("/") ? "\(directory)/\(file)" : file)
     }
 
     /// Removes `.` from a path, and `..` where possible.

@@ -17,7 +17,7 @@ enum Characters {
     /// Whether the text is a name that is safe in files and shells, such as `kafka-1`, `kafka1.example.com` or
     /// `kafka@data.service`.
     static func isName(_ text: String) -> Bool {
-        self.begins(text, andGoesOnWith: "._-@")
+        self.begins(text, continuingWith: "._-@")
     }
 
     /// Whether the text is a valid name in expressions.
@@ -34,12 +34,12 @@ enum Characters {
 
     /// Whether the text is a host name or address that a command cannot mistake for an option.
     static func isHost(_ text: String) -> Bool {
-        self.begins(text, andGoesOnWith: "._-:%") || text.hasPrefix(":") && self.isHost("0" + text)
+        self.begins(text, continuingWith: "._-:%") || text.hasPrefix(":") && self.isHost("0" + text)
     }
 
     private static let nameLimit = 253
 
-    private static func begins(_ text: String, andGoesOnWith others: String) -> Bool {
+    private static func begins(_ text: String, continuingWith others: String) -> Bool {
         guard let first = text.utf8.first, self.isLetterOrDigit(first), text.utf8.count <= self.nameLimit else {
             return false
         }
@@ -67,18 +67,18 @@ struct LocalDirectories: Hashable {
         self.resolve(path, beside: self.base)
     }
 
-    private func resolve(_ path: String, beside folder: String) -> String {
+    private func resolve(_ path: String, beside directory: String) -> String {
         if path.hasPrefix("/") {
             return path
         }
         if path.hasPrefix("~/"), let home = self.home {
             return home + path.dropFirst()
         }
-        return folder.isEmpty || folder == "." ? path : "\(folder)/\(path)"
+        return directory.isEmpty || directory == "." ? path : "\(directory)/\(path)"
     }
 
     /// Returns the directory part of a path.
-    static func folder(of path: String) -> String {
+    static func directory(of path: String) -> String {
         guard let slash = path.lastIndex(of: "/") else {
             return "."
         }

@@ -16,7 +16,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
     /// The channels in file order, with unique names.
     package var channels: [Channel] = []
     /// The store's directory, which defaults to `.selfheal` next to the configuration file.
-    package var storeFolder = ".selfheal"
+    package var storeDirectory = ".selfheal"
     /// The unix group whose members may connect to the engine.
     ///
     /// Without one, only its own user and root can.
@@ -48,7 +48,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
     /// Loads a configuration from a document parsed with ``YAMLFeatures/configuration``, together with its other
     /// layers.
     ///
-    /// `${NAME}` and `${file:PATH}` in values are expanded. Relative paths start at `baseFolder`, the main file's
+    /// `${NAME}` and `${file:PATH}` in values are expanded. Relative paths start at `baseDirectory`, the main file's
     /// directory, or at the directory of the file that contains them.
     ///
     /// Commands that send no notifications should set `leavingOutIncompleteChannels`, which omits channels whose
@@ -59,11 +59,11 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package static func load(
         _ document: YAMLDocument,
         from sources: ConfigurationSources,
-        baseFolder: String,
+        baseDirectory: String,
         leavingOutIncompleteChannels: Bool = false
     ) -> LoadedConfiguration {
-        let folders = LocalDirectories(base: baseFolder, home: sources.environment["HOME"])
-        var layers = ConfigurationLayers(sources, folders: folders)
+        let directories = LocalDirectories(base: baseDirectory, home: sources.environment["HOME"])
+        var layers = ConfigurationLayers(sources, directories: directories)
         let assembled = layers.assemble(document)
         var loaded = LoadedConfiguration(
             diagnostics: layers.diagnostics.inSourceOrder(),
@@ -75,7 +75,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
         guard let assembled else {
             return loaded
         }
-        var expansion = EnvironmentExpansion(sources, folders: layers.folders)
+        var expansion = EnvironmentExpansion(sources, directories: layers.directories)
         var tree = expansion.expand(assembled)
         loaded.tree = tree
         loaded.expanded = expansion.expanded
@@ -88,7 +88,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
         let reader = ConfigurationReader(
             sink: sink,
             expanded: expansion.expanded,
-            folders: layers.folders,
+            directories: layers.directories,
             channelsLeftOut: loaded.incomplete.map(\.name)
         )
         var extraction = SecretExtraction(expansion)
@@ -97,7 +97,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
         loaded.secretSpans = extraction.spans
         configuration?.variables = expansion.variables
         // Report a missing variable once, and not again as a value of the wrong type.
-        var consequences = sink.diagnostics.filter { !expansion.broken.contains($0.span) }.map(expansion.covering)
+        var consequences = sink.diagnostics.filter { !expansion.broken.contains($0.span) }.map(expansion.masking)
         if layers.diagnostics.hasErrors {
             // A missing key may be in the file that could not be read.
             consequences.removeAll { $0.code == Diagnostic.Code(103) && $0.span == tree.span }
@@ -135,9 +135,13 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package static func load(
         _ document: YAMLDocument,
         environment: [String: String],
-        baseFolder: String
+        baseDirectory: String
     ) -> (configuration: SelfhealConfiguration?, diagnostics: [Diagnostic]) {
-        let loaded = self.load(document, from: ConfigurationSources(environment: environment), baseFolder: baseFolder)
+        let loaded = self.load(
+            document,
+            from: ConfigurationSources(environment: environment),
+            baseDirectory: baseDirectory
+        )
         return (loaded.configuration, loaded.diagnostics)
     }
 
@@ -276,7 +280,7 @@ extension SelfhealConfiguration {
     private static let storeKeys = KeyTable(
         "store",
         [
-            Key("folder", .path, \Self.storeFolder, required: true, "The directory of the store."),
+            Key("folder", .path, \Self.storeDirectory, required: true, "The directory of the store."),
             Key(
                 "group",
                 .text,

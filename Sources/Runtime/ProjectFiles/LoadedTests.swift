@@ -36,8 +36,8 @@ package struct LoadedTests {
         guard let name = draft?.runbook else {
             return loaded
         }
-        let folder = TextFile.folder(of: document.file.path)
-        let runbook = name.value.hasPrefix("/") || folder == "." ? name.value : "\(folder)/\(name.value)"
+        let directory = TextFile.directory(of: document.file.path)
+        let runbook = name.value.hasPrefix("/") || directory == "." ? name.value : "\(directory)/\(name.value)"
         loaded.runbook = runbook
         let file = RunbookFile.load(runbook)
         loaded.plan = file.plan

@@ -87,7 +87,7 @@ package struct RunbookFile {
         let loaded = SelfhealConfiguration.load(
             document,
             from: sources,
-            baseFolder: TextFile.folder(of: path),
+            baseDirectory: TextFile.directory(of: path),
             leavingOutIncompleteChannels: true
         )
         let checked = WatchRules.withMaintenanceChecked(loaded)
@@ -114,7 +114,7 @@ package struct RunbookFile {
         }
         var compared = self
         let settled = ResolvedPlan(plan, by: configuration).plan
-        compared.diagnostics += RunbookFit.misfits(
+        compared.diagnostics += RunbookFit.mismatches(
             of: settled,
             in: self,
             requestedBy: "nobody",

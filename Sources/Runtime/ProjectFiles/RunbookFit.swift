@@ -17,7 +17,7 @@ package enum RunbookFit {
     /// Returns the preflight problems of a plan that is not being started.
     ///
     /// Parameters have their defaults, and values from alert labels are not known yet.
-    package static func misfits(
+    package static func mismatches(
         of plan: Plan,
         in runbook: RunbookFile,
         requestedBy requester: PersonName,
@@ -25,7 +25,13 @@ package enum RunbookFit {
         incomplete: [IncompleteChannel] = []
     ) -> [Diagnostic] {
         let binding = self.binding(of: plan, requestedBy: requester, configuration)
-        return self.misfits(PlanPreview(of: binding), of: binding, in: runbook, configuration, incomplete: incomplete)
+        return self.mismatches(
+            PlanPreview(of: binding),
+            of: binding,
+            in: runbook,
+            configuration,
+            incomplete: incomplete
+        )
     }
 
     /// Returns a binding with default parameters for a run that is not being started.
@@ -45,7 +51,7 @@ package enum RunbookFit {
         )
     }
 
-    package static func misfits(
+    package static func mismatches(
         _ preview: PlanPreview,
         of binding: RunBinding,
         in runbook: RunbookFile,
@@ -59,14 +65,14 @@ package enum RunbookFit {
             channels: configuration.channels.map(\.name) + incomplete.map(\.name)
         )
         let roles = Set(configuration.inventory.nodes.flatMap(\.roles))
-        let misfits = fit.misfits.filter { misfit in
+        let mismatches = fit.mismatches.filter { mismatch in
             // A role that closely resembles an existing one is a typo, even if the runbook handles an empty selection.
-            let isMeant = misfit.word.map { DidYouMean.suggestion(for: $0, among: roles) == nil } ?? false
-            return !(misfit.isWarning && isMeant && misfit.selection.map(runbook.counts) ?? false)
+            let isMeant = mismatch.word.map { DidYouMean.suggestion(for: $0, among: roles) == nil } ?? false
+            return !(mismatch.isWarning && isMeant && mismatch.selection.map(runbook.counts) ?? false)
         }
         // A trigger plays no part in a run that was started manually.
         let needs = (binding.run == Self.noRun ? preview.triggerNeeds : []) + preview.steps.flatMap(\.needs)
-        let diagnostics = misfits.map { Diagnostic($0, in: runbook) } + needs.map { Diagnostic($0, in: runbook) }
+        let diagnostics = mismatches.map { Diagnostic($0, in: runbook) } + needs.map { Diagnostic($0, in: runbook) }
         var reported: Set<String> = []
         return Suppressions.applyAgain(to: diagnostics, in: runbook.file, runbook.root).inSourceOrder().filter {
             $0.code != .unmetNeed || reported.insert($0.message).inserted
@@ -89,15 +95,15 @@ extension Diagnostic {
         )
     }
 
-    fileprivate init(_ misfit: PreflightProblem, in runbook: RunbookFile) {
-        let selection = misfit.selection.flatMap { runbook.selections[$0] }
-        let place = runbook.place(of: misfit) ?? misfit.place.map { runbook.file.firstWord(at: $0) }
+    fileprivate init(_ mismatch: PreflightProblem, in runbook: RunbookFile) {
+        let selection = mismatch.selection.flatMap { runbook.selections[$0] }
+        let place = runbook.place(of: mismatch) ?? mismatch.place.map { runbook.file.firstWord(at: $0) }
         self.init(
             code: Code(530),
-            severity: misfit.isWarning ? .warning : .error,
-            message: misfit.message,
+            severity: mismatch.isWarning ? .warning : .error,
+            message: mismatch.message,
             span: place ?? selection ?? .wholeFile(runbook.file.path),
-            help: misfit.help
+            help: mismatch.help
         )
     }
 }
@@ -113,12 +119,12 @@ extension RunbookFile {
     }
 
     /// Returns the location of the offending word in the step or selection that the problem refers to.
-    fileprivate func place(of misfit: PreflightProblem) -> SourceSpan? {
-        guard let word = misfit.word else {
+    fileprivate func place(of mismatch: PreflightProblem) -> SourceSpan? {
+        guard let word = mismatch.word else {
             return nil
         }
-        let selection = misfit.selection.flatMap { self.root?["targets"]?[$0] }.map { [$0] }
-        let step = misfit.place.flatMap { place in
+        let selection = mismatch.selection.flatMap { self.root?["targets"]?[$0] }.map { [$0] }
+        let step = mismatch.place.flatMap { place in
             self.root?.first { node in
                 node["id"].map { Place(line: $0.span.start.line, column: $0.span.start.column) } == place
             }

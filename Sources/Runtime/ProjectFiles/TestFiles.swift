@@ -17,7 +17,7 @@ package enum TestFiles {
     ///
     /// - Returns: The files, or a failure with the reason if there is no such file or directory.
     package static func find(_ path: String) -> Result<[String], TextFile.Problem> {
-        if self.isFolder(path) {
+        if self.isDirectory(path) {
             var files: [String] = []
             self.collect(path == "." ? "" : path, depth: 0, &files)
             return files.isEmpty
@@ -40,20 +40,20 @@ package enum TestFiles {
         return String(runbook.dropLast(".yaml".count)) + self.ending
     }
 
-    private static func collect(_ folder: String, depth: Int, _ files: inout [String]) {
-        for name in self.names(in: folder.isEmpty ? "." : folder) where !name.hasPrefix(".") {
-            let path = folder.isEmpty ? name : folder.hasSuffix("/") ? folder + name : "\(folder)/\(name)"
+    private static func collect(_ directory: String, depth: Int, _ files: inout [String]) {
+        for name in self.names(in: directory.isEmpty ? "." : directory) where !name.hasPrefix(".") {
+            let path = directory.isEmpty ? name : directory.hasSuffix("/") ? directory + name : "\(directory)/\(name)"
             if name.hasSuffix(self.ending), files.count < self.fileLimit {
                 files.append(path)
-            } else if depth < self.depthLimit, self.isFolder(path), !self.isLink(path) {
+            } else if depth < self.depthLimit, self.isDirectory(path), !self.isLink(path) {
                 self.collect(path, depth: depth + 1, &files)
             }
         }
     }
 
     /// Returns the directory's entries, sorted so that reports do not depend on the file system.
-    package static func names(in folder: String) -> [String] {
-        guard let stream = opendir(folder) else {
+    package static func names(in directory: String) -> [String] {
+        guard let stream = opendir(directory) else {
             return []
         }
         defer { closedir(stream) }
@@ -67,7 +67,7 @@ package enum TestFiles {
         return names.sorted()
     }
 
-    private static func isFolder(_ path: String) -> Bool {
+    private static func isDirectory(_ path: String) -> Bool {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }

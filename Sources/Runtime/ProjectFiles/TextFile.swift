@@ -72,7 +72,7 @@ package enum TextFile {
 
 extension TextFile {
     /// Returns the directory part of a path.
-    package static func folder(of path: String) -> String {
+    package static func directory(of path: String) -> String {
         guard let slash = path.lastIndex(of: "/") else {
             return "."
         }

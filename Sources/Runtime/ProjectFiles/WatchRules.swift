@@ -14,7 +14,7 @@ import SelfhealEngine
 /// `serve` monitors nothing if a check fails, and other commands run the same checks in advance.
 package enum WatchRules {
     package static func obstacle(toWatching plan: Plan, _ configuration: SelfhealConfiguration) -> String? {
-        if let obstacle = plan.obstacleToWatching(configuration.watch) {
+        if let obstacle = plan.monitoringObstacle(configuration.watch) {
             return obstacle
         }
         guard let deaf = plan.alerts?.first(where: { !self.hears($0, configuration) }) else {
@@ -36,8 +36,14 @@ package enum WatchRules {
     /// Returns the plan with its entry gate, so that the approvers and channels under `watch:` are validated like the
     /// runbook's own.
     package static func asked(_ plan: Plan, _ watch: MonitorSettings) -> Plan {
-        plan.autonomy == .observe || watch.askFrom.isEmpty
-            ? plan : plan.asking(watch.askFrom, for: watch.askFor, telling: watch.channels, because: "May it start?")
+        plan.autonomy == .observe || watch.entryApprovers.isEmpty
+            ? plan
+            : plan.asking(
+                watch.entryApprovers,
+                for: watch.approvalTimeout,
+                notifying: watch.channels,
+                because: "May it start?"
+            )
     }
 
     /// Returns a problem for each unknown name in a maintenance window.
@@ -46,8 +52,8 @@ package enum WatchRules {
     package static func problems(in windows: [MaintenanceWindow], runbooks: [String]) -> [String] {
         windows.flatMap { window -> [String] in
             let zone = SystemZones.knows(window.timezone) ? [] : ["unknown time zone '\(window.timezone)'"]
-            let strangers = (window.runbooks ?? []).filter { !runbooks.contains($0) }
-            return (zone + strangers.map { "no runbook '\($0)' is watched" }).map {
+            let unexpectedOnes = (window.runbooks ?? []).filter { !runbooks.contains($0) }
+            return (zone + unexpectedOnes.map { "no runbook '\($0)' is watched" }).map {
                 "'watch: { maintenance: … }': \($0)"
             }
         }
@@ -100,7 +106,7 @@ package enum WatchRules {
     ) -> [Finding] {
         configuration.watchedRunbooks.flatMap { self.diagnostics(ofWatching: $0, configuration, incomplete) }
             .filter { $0.severity == .error || $0.code == .unmetNeed }
-            .map { Finding("runbook", .wrong, $0.message, cure: $0.help) }
+            .map { Finding("runbook", .wrong, $0.message, remedy: $0.help) }
     }
 
     private static func diagnostics(
@@ -119,26 +125,26 @@ package enum WatchRules {
         if let obstacle = self.obstacle(toWatching: settled.plan, configuration) {
             return settled.diagnostics + [.unwatchableRunbook(path, obstacle)]
         }
-        let misfits = RunbookFit.misfits(
+        let mismatches = RunbookFit.mismatches(
             of: self.asked(settled.plan, configuration.watch),
             in: file,
-            requestedBy: Engine.watchName,
+            requestedBy: Engine.daemonName,
             configuration,
             incomplete: incomplete
         )
-        let needs = misfits.filter { $0.code == .unmetNeed }.map { need in
+        let needs = mismatches.filter { $0.code == .unmetNeed }.map { need in
             var need = need
             need.message = "'\(path.value)', line \(need.span.start.line): \(need.message)"
             need.span = path.span
             return need
         }
-        return settled.diagnostics + self.firstError(of: misfits, in: path) + needs
+        return settled.diagnostics + self.firstError(of: mismatches, in: path) + needs
     }
 
     private static func firstError(of diagnostics: [Diagnostic], in path: Spanned<String>) -> [Diagnostic] {
         diagnostics.filter { $0.severity == .error }.prefix(1).map { error in
             let line = error.span.isWholeFile ? "" : "line \(error.span.start.line): "
-            return .unwatchableRunbook(path, line + error.message, cure: error.help)
+            return .unwatchableRunbook(path, line + error.message, remedy: error.help)
         }
     }
 }

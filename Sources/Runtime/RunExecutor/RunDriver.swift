@@ -21,7 +21,7 @@ package import RunVocabulary
 /// commands, which its host would report again after a crash. A wide step then needs a few flushes instead of one per
 /// host.
 package struct RunDriver: Sendable {
-    package struct World: Sendable {
+    package struct Dependencies: Sendable {
         package var log: any RunLog
         package var commands: any CommandRunner
         package var requests: any RequestRunner
@@ -55,18 +55,18 @@ package struct RunDriver: Sendable {
     /// The maximum number of queued events, far above what operators and probes produce.
     private static let inboxLimit = 10_000
 
-    private let world: World
+    private let dependencies: Dependencies
     private let binding: RunBinding
-    private let companyWindow: Duration
+    private let batchWindow: Duration
     package let handle: Handle
 
     /// Creates a driver.
     ///
-    /// `companyWindow` is how long the end of a command may wait to share a flush with others.
-    package init(binding: RunBinding, world: World, companyWindow: Duration = .milliseconds(50)) {
+    /// `batchWindow` is how long the end of a command may wait to share a flush with others.
+    package init(binding: RunBinding, dependencies: Dependencies, batchWindow: Duration = .milliseconds(50)) {
         self.binding = binding
-        self.world = world
-        self.companyWindow = companyWindow
+        self.dependencies = dependencies
+        self.batchWindow = batchWindow
         self.handle = Handle(run: binding.run, limit: Self.inboxLimit)
     }
 
@@ -96,7 +96,7 @@ package struct RunDriver: Sendable {
 
         /// Returns the machine's current or final state, or `nil` if the run was interrupted.
         package func snapshot() async -> RunMachine? {
-            await self.inbox.look()
+            await self.inbox.inspect()
         }
     }
 
@@ -126,7 +126,7 @@ package struct RunDriver: Sendable {
             ended = position.machine
             return outcome
         }
-        let now = self.world.clock.now
+        let now = self.dependencies.clock.now
         let beginning = refusal.map { RunEvent.refused(reason: $0, at: now) } ?? .started(at: now)
         var batch: [Input] = [Input(history.isEmpty ? beginning : .resumed(at: now))]
         return try await withThrowingDiscardingTaskGroup { work in
@@ -161,7 +161,7 @@ package struct RunDriver: Sendable {
         var held: [Step] = []
         private var heldSince = ContinuousClock.now
         /// The running commands whose result can be recovered from their hosts' receipts.
-        private var askable: Set<EffectID> = []
+        private var recoverable: Set<EffectID> = []
         /// The status last written to the run list, or `nil` until this engine has written it.
         private var listed: RunStatus?
 
@@ -172,7 +172,7 @@ package struct RunDriver: Sendable {
         /// Returns the new status for the run list if it has changed.
         ///
         /// Each rewritten row is another page to flush.
-        mutating func news(at moment: Instant) -> RunStatus? {
+        mutating func change(at moment: Instant) -> RunStatus? {
             let status = RunStatus(of: self.machine, at: moment)
             guard status.state != self.listed?.state || status.outcome != self.listed?.outcome else {
                 return nil
@@ -192,13 +192,13 @@ package struct RunDriver: Sendable {
             for step in steps {
                 isHarmless = self.isHarmless(step) && isHarmless
             }
-            return isHarmless && !self.askable.isEmpty && self.held.count < RunDriver.heldLimit
+            return isHarmless && !self.recoverable.isEmpty && self.held.count < RunDriver.heldLimit
                 && ContinuousClock.now - self.heldSince < window
         }
 
         private mutating func isHarmless(_ step: Step) -> Bool {
             var isHarmless = false
-            if case .ended(let effect, let report, _) = step.event, self.askable.remove(effect) != nil,
+            if case .ended(let effect, let report, _) = step.event, self.recoverable.remove(effect) != nil,
                 case .exited = report.ending
             {
                 isHarmless = true
@@ -208,10 +208,10 @@ package struct RunDriver: Sendable {
                 case .note: break
                 case .act(let act), .inquire(let act):
                     if act.repeating == .guarded {
-                        self.askable.insert(act.effect)
+                        self.recoverable.insert(act.effect)
                     }
                     isHarmless = false
-                case .stop, .probe, .observe, .tell, .openGate, .closeGate, .finish: isHarmless = false
+                case .stop, .probe, .observe, .notify, .openGate, .closeGate, .finish: isHarmless = false
                 }
             }
             return isHarmless
@@ -257,14 +257,14 @@ package struct RunDriver: Sendable {
             }
         }
         let isFirst = position.held.isEmpty
-        let mayWait = position.mayWait(with: steps, atMost: self.companyWindow)
+        let mayWait = position.mayWait(with: steps, atMost: self.batchWindow)
         position.held += steps
         let answers = batch.compactMap(\.done)
         guard !mayWait || !answers.isEmpty else {
             if isFirst {
-                work.addTask { [inbox = self.handle.inbox, window = self.companyWindow] in
+                work.addTask { [inbox = self.handle.inbox, window = self.batchWindow] in
                     try? await Task.sleep(for: window, clock: .continuous)
-                    inbox.nudge()
+                    inbox.wake()
                 }
             }
             return
@@ -283,13 +283,18 @@ package struct RunDriver: Sendable {
         }
         let steps = position.held
         position.held = []
-        let news = position.news(at: last.event.moment)
-        try await self.world.log.append(steps.map(\.event), to: self.binding.run, from: position.next, update: news)
+        let change = position.change(at: last.event.moment)
+        try await self.dependencies.log.append(
+            steps.map(\.event),
+            to: self.binding.run,
+            from: position.next,
+            update: change
+        )
         position.next += Int64(steps.count)
         for step in steps {
-            self.world.observer.happened(step.event, in: self.binding.run)
+            self.dependencies.observer.happened(step.event, in: self.binding.run)
             for effect in step.effects {
-                self.world.observer.decided(effect, at: step.event.moment, in: self.binding.run)
+                self.dependencies.observer.decided(effect, at: step.event.moment, in: self.binding.run)
             }
         }
         for answer in answers {
@@ -303,7 +308,7 @@ package struct RunDriver: Sendable {
     /// Waits for events or for the machine's next wake-up time.
     private func next(wakeAt: Instant?) async -> [Input] {
         let inbox = self.handle.inbox
-        let clock = self.world.clock
+        let clock = self.dependencies.clock
         if let wakeAt {
             if wakeAt <= clock.now, !inbox.hasWaiting {
                 return [Input(.clockReached(at: max(wakeAt, clock.now)))]
@@ -321,44 +326,44 @@ package struct RunDriver: Sendable {
     }
 
     private func start(_ effect: RunEffect, _ work: inout ThrowingDiscardingTaskGroup<any Error>) {
-        let world = self.world
+        let dependencies = self.dependencies
         let inbox = self.handle.inbox
         let inventory = self.binding.inventory
         switch effect {
         case .act(let act):
             // Start immediately, so that the first byte is sent without waiting for a free pool thread.
             work.addImmediateTask { [run = self.binding.run] in
-                let report = await world.carryOut(act, in: inventory) { output in
-                    world.observer.printed(output, in: run)
+                let report = await dependencies.execute(act, in: inventory) { output in
+                    dependencies.observer.printed(output, in: run)
                 }
                 inbox.post { .ended(act.effect, report, at: $0) }
             }
         case .inquire(let act):
             work.addTask {
-                let report = await world.inquire(act, in: inventory)
+                let report = await dependencies.inquire(act, in: inventory)
                 inbox.post { .ended(act.effect, report, at: $0) }
             }
         case .stop(let effect):
             work.addTask {
-                if await !world.requests.stop(effect) {
-                    await world.commands.stop(effect)
+                if await !dependencies.requests.stop(effect) {
+                    await dependencies.commands.stop(effect)
                 }
             }
         case .probe(let request, let order):
             work.addTask {
-                let reports = world.secrets.mask(await world.probes.probe(order, in: inventory))
+                let reports = dependencies.secrets.mask(await dependencies.probes.probe(order, in: inventory))
                     .map { ConfiguredSecrets.withoutReferences($0) }
                 inbox.post { .probed(request, reports: reports, at: $0) }
             }
         case .observe(let request, let nodes):
             work.addTask {
-                let reports = world.secrets.mask(await world.probes.observe(nodes, in: inventory))
+                let reports = dependencies.secrets.mask(await dependencies.probes.observe(nodes, in: inventory))
                 inbox.post { .observed(request, reports: reports, at: $0) }
             }
-        case .tell(let notice):
+        case .notify(let notice):
             work.addTask { [binding = self.binding] in
-                let deliveries = await world.messenger.tell(notice, of: binding, at: world.clock.now)
-                inbox.post { .told(notice.id, deliveries: deliveries, at: $0) }
+                let deliveries = await dependencies.messenger.notify(notice, of: binding, at: dependencies.clock.now)
+                inbox.post { .notified(notice.id, deliveries: deliveries, at: $0) }
             }
         case .openGate(let gate):
             guard !gate.channels.isEmpty else {
@@ -366,9 +371,9 @@ package struct RunDriver: Sendable {
             }
             work.addTask { [binding = self.binding] in
                 let notice = Notice(asking: gate, of: binding.run)
-                let deliveries = await world.messenger.tell(notice, of: binding, at: world.clock.now)
+                let deliveries = await dependencies.messenger.notify(notice, of: binding, at: dependencies.clock.now)
                 if deliveries.contains(where: { $0.problem != nil }) {
-                    inbox.post { .told(notice.id, deliveries: deliveries, at: $0) }
+                    inbox.post { .notified(notice.id, deliveries: deliveries, at: $0) }
                 }
             }
         case .closeGate, .note, .finish: break

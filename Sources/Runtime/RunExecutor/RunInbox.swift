@@ -18,7 +18,7 @@ final class RunInbox: Sendable {
         var isClosed = false
         var wasWoken = false
         /// The callers that wait for a snapshot.
-        var looks: [CheckedContinuation<RunMachine?, Never>] = []
+        var snapshotWaiters: [CheckedContinuation<RunMachine?, Never>] = []
         /// The final machine of an ended run.
         var last: RunMachine?
         var alarm: Task<Void, Never>?
@@ -92,7 +92,7 @@ final class RunInbox: Sendable {
     func take() async -> [Entry] {
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             let isReady = self.state.withLock { state in
-                guard state.entries.isEmpty, state.looks.isEmpty, !state.wasWoken, !state.isClosed else {
+                guard state.entries.isEmpty, state.snapshotWaiters.isEmpty, !state.wasWoken, !state.isClosed else {
                     return true
                 }
                 state.waiter = continuation
@@ -130,7 +130,7 @@ final class RunInbox: Sendable {
     }
 
     /// Wakes the consumer, even if there are no events.
-    func nudge() {
+    func wake() {
         self.state.withLock { state -> CheckedContinuation<Void, Never>? in
             state.wasWoken = true
             defer { state.waiter = nil }
@@ -154,14 +154,14 @@ final class RunInbox: Sendable {
     ///
     /// Snapshots are taken only on request, because a retained copy would force each event to copy all earlier step
     /// results.
-    func look() async -> RunMachine? {
+    func inspect() async -> RunMachine? {
         await withCheckedContinuation { (continuation: CheckedContinuation<RunMachine?, Never>) in
             let (isQueued, last, waiter) = self.state.withLock {
                 state -> (Bool, RunMachine?, CheckedContinuation<Void, Never>?) in
-                guard !state.isClosed, state.looks.count < self.limit else {
+                guard !state.isClosed, state.snapshotWaiters.count < self.limit else {
                     return (false, state.last, nil)
                 }
-                state.looks.append(continuation)
+                state.snapshotWaiters.append(continuation)
                 defer { state.waiter = nil }
                 return (true, nil, state.waiter)
             }
@@ -174,12 +174,12 @@ final class RunInbox: Sendable {
 
     /// Passes the machine to all waiting snapshot callers.
     func show(_ machine: RunMachine) {
-        let looks = self.state.withLock { state in
-            defer { state.looks = [] }
-            return state.looks
+        let snapshotWaiters = self.state.withLock { state in
+            defer { state.snapshotWaiters = [] }
+            return state.snapshotWaiters
         }
-        for look in looks {
-            look.resume(returning: machine)
+        for inspect in snapshotWaiters {
+            inspect.resume(returning: machine)
         }
     }
 
@@ -187,7 +187,8 @@ final class RunInbox: Sendable {
     ///
     /// - Parameter machine: The snapshot to return from now on, or `nil` if its events may not be durable.
     func close(showing machine: RunMachine?) {
-        let (entries, looks) = self.state.withLock { state -> ([Entry], [CheckedContinuation<RunMachine?, Never>]) in
+        let (entries, snapshotWaiters) = self.state.withLock {
+            state -> ([Entry], [CheckedContinuation<RunMachine?, Never>]) in
             // A second close keeps the first snapshot.
             state.last = state.isClosed ? state.last : machine
             state.isClosed = true
@@ -195,12 +196,12 @@ final class RunInbox: Sendable {
             state.alarm = nil
             defer {
                 state.entries = []
-                state.looks = []
+                state.snapshotWaiters = []
             }
-            return (state.entries, state.looks)
+            return (state.entries, state.snapshotWaiters)
         }
-        for look in looks {
-            look.resume(returning: machine)
+        for inspect in snapshotWaiters {
+            inspect.resume(returning: machine)
         }
         // Dropping an entry completes its submission with `false`.
         _ = consume entries

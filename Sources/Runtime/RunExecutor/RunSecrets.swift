@@ -114,7 +114,7 @@ package struct RunSecrets: Sendable {
 
 extension RunSecrets {
     /// A text longer than this may have been truncated in the middle of a secret.
-    private static let longestWhole = 1_024
+    private static let maxUntruncatedLength = 1_024
 
     /// Masks the secrets in probe reports, because a server may echo what it was sent.
     func mask(_ reports: [ProbeReport]) -> [ProbeReport] {
@@ -141,7 +141,7 @@ extension RunSecrets {
 
     private func mask(_ text: String) -> String {
         let bytes = Array(text.utf8)
-        guard bytes.count > Self.longestWhole else {
+        guard bytes.count > Self.maxUntruncatedLength else {
             return self.mask.mask(text)
         }
         let (masked, rest) = self.mask.mask(bytes)

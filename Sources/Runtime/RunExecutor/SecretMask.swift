@@ -129,7 +129,7 @@ struct SecretMask: Sendable {
         let lower = Array("0123456789abcdef".utf8)
         let upper = Array("0123456789ABCDEF".utf8)
         var encodings = [self.hexadecimal(bytes, lower), self.hexadecimal(bytes, upper)]
-        for kept in self.keptSigns {
+        for kept in self.unescapedCharacters {
             for digits in [lower, upper] {
                 encodings += ["%20", "+"].map { self.percentEncoded(bytes, keeping: kept, blank: $0, digits) }
             }
@@ -159,7 +159,7 @@ struct SecretMask: Sendable {
 
     /// The characters besides letters and digits that encoders leave unescaped: RFC 3986, HTML forms, Python's `quote`,
     /// Go's paths and JavaScript.
-    private static let keptSigns = [
+    private static let unescapedCharacters = [
         "", "-._~", "-._", "-._*", "-._~/", "-._~$&+:=@", "-._~!*'()", "-._~!*'();/?:@&=+$,#",
     ]
 

@@ -97,7 +97,7 @@ package protocol ProbeRunner: Sendable {
     /// Returns the facts of one node from the named monitor.
     ///
     /// The timeout defaults to the monitor's own.
-    func look(
+    func healthCheck(
         at node: NodeName,
         by monitor: String,
         in inventory: Inventory,
@@ -110,7 +110,7 @@ package protocol ProbeRunner: Sendable {
 extension ProbeRunner {
     package var executor: (any TaskExecutor)? { nil }
 
-    package func look(
+    package func healthCheck(
         at node: NodeName,
         by monitor: String,
         in inventory: Inventory,
@@ -123,7 +123,7 @@ extension ProbeRunner {
 /// Sends notifications.
 package protocol Notifier: Sendable {
     /// Sends a notice, and returns one delivery for each of its channels.
-    func tell(_ notice: Notice, of binding: RunBinding, at moment: Instant) async -> [Delivery]
+    func notify(_ notice: Notice, of binding: RunBinding, at moment: Instant) async -> [Delivery]
 }
 
 /// Observes a run's progress.

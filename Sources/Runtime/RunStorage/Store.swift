@@ -33,9 +33,9 @@ package protocol Store: Sendable {
     func runs(_ filter: RunFilter) async throws(StoreError) -> [RunSummary]
     func run(_ id: String) async throws(StoreError) -> RunRow
     /// Deletes a bounded part of the runs that the policy selects.
-    func forgetSomeRuns(_ rule: RetentionPolicy) async throws(StoreError) -> PruneResult
+    func pruneSomeRuns(_ rule: RetentionPolicy) async throws(StoreError) -> PruneResult
     /// Returns the time at which a pruned run ended, or `nil` for any other run.
-    func endOfForgottenRun(_ id: String) async throws(StoreError) -> Int64?
+    func endOfPrunedRun(_ id: String) async throws(StoreError) -> Int64?
 
     // MARK: Alerts
 
@@ -43,7 +43,7 @@ package protocol Store: Sendable {
     ///
     /// `beforeFlush` receives the same numbers before they are durable. The flush then waits briefly until each alert is answered by a run
     /// or passed to ``leaveUnanswered(_:)``, so that an alert and its run share one flush.
-    func takeAlerts(
+    func acceptAlerts(
         _ rows: [AlertRow],
         beforeFlush: (@Sendable ([Int64?]) -> Void)?
     ) async throws(StoreError) -> [Int64?]
@@ -55,7 +55,7 @@ package protocol Store: Sendable {
     /// Answers the waiting alerts that have resolved, and returns whether each notification was new.
     func resolveAlerts(_ ends: [AlertEnd], _ answer: String) async throws(StoreError) -> [Bool]
     /// Deletes answered alerts that arrived before a time.
-    func forgetAlerts(before moment: Int64) async throws(StoreError)
+    func pruneAlerts(before moment: Int64) async throws(StoreError)
     /// Returns whether each row would be a duplicate.
     func hasAlerts(_ rows: [AlertRow]) async throws(StoreError) -> [Bool]
     /// Returns the unanswered alerts, oldest first.

@@ -9,7 +9,7 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         /// Its pid is included if it could be read.
         case heldByAnotherEngine(pid: Int32?)
         /// The directory is a link, belongs to another user, or is writable by others.
-        case unsafeFolder
+        case unsafeDirectory
         /// The directory or a file in it could not be created or opened.
         case cannotOpen
         /// There is no store in this directory yet.
@@ -88,7 +88,7 @@ extension StoreError {
         Self(.invalid, message)
     }
 
-    package static func closed(_ folder: String) -> Self {
-        Self(.closed, "the store in \(folder) is closed")
+    package static func closed(_ directory: String) -> Self {
+        Self(.closed, "the store in \(directory) is closed")
     }
 }

@@ -12,19 +12,19 @@ import Synchronization
 final class EngineLock: Sendable {
     private let descriptor: Mutex<Int32?>
 
-    init(_ folder: StoreDirectory) throws(StoreError) {
-        let descriptor = open(folder.lock, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0o600)
+    init(_ directory: StoreDirectory) throws(StoreError) {
+        let descriptor = open(directory.lock, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
-            throw StoreError(.cannotOpen, "cannot open \(folder.lock): \(String(cString: strerror(errno)))")
+            throw StoreError(.cannotOpen, "cannot open \(directory.lock): \(String(cString: strerror(errno)))")
         }
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
             let number = errno
             let pid = Self.readProcess(descriptor)
             close(descriptor)
             guard number == EWOULDBLOCK else {
-                throw StoreError(.cannotOpen, "cannot lock \(folder.lock): \(String(cString: strerror(number)))")
+                throw StoreError(.cannotOpen, "cannot lock \(directory.lock): \(String(cString: strerror(number)))")
             }
-            throw .heldByAnotherEngine(folder, pid: pid)
+            throw .heldByAnotherEngine(directory, pid: pid)
         }
         // The pid is only for operators and error messages. The lock itself provides the exclusion.
         let text = Array("\(getpid())\n".utf8)
@@ -59,11 +59,11 @@ final class EngineLock: Sendable {
 }
 
 extension StoreError {
-    fileprivate static func heldByAnotherEngine(_ folder: StoreDirectory, pid: Int32?) -> Self {
+    fileprivate static func heldByAnotherEngine(_ directory: StoreDirectory, pid: Int32?) -> Self {
         let owner = pid.map { "process \($0)" } ?? "another process"
         return Self(
             .heldByAnotherEngine(pid: pid),
-            "the store in \(folder.path) is in use by \(owner); only one engine can use a store at a time"
+            "the store in \(directory.path) is in use by \(owner); only one engine can use a store at a time"
         )
     }
 }

@@ -39,25 +39,25 @@ final class GroupCommitter: Sendable {
         /// The alerts in the open transaction whose answers are expected shortly.
         var unanswered: Set<Int64> = []
         /// Whether the open transaction waits for ``GroupCommitter/company``.
-        var isWaitingForCompany = false
+        var isWaitingForAnswers = false
         /// Set once, never cleared: a failed write, or the store was closed.
         var fault: StoreError?
     }
 
     private let database: DatabaseQueue
     private let log: WALCheckpointer
-    private let folder: StoreDirectory
+    private let directory: StoreDirectory
     private let faults: StoreFaults
     private let inbox = Mutex(Inbox())
     /// Signalled when work arrives for the open transaction, or when no more is expected.
-    private let company = DispatchSemaphore(value: 0)
+    private let workArrived = DispatchSemaphore(value: 0)
     /// Used on the database's queue only; the mutex says so to the compiler and is never contended.
     private let writer = Mutex(JournalWriter())
 
-    init(_ database: DatabaseQueue, folder: StoreDirectory, faults: StoreFaults) {
+    init(_ database: DatabaseQueue, directory: StoreDirectory, faults: StoreFaults) {
         self.database = database
         self.log = database.inDatabase { WALCheckpointer($0) }
-        self.folder = folder
+        self.directory = directory
         self.faults = faults
     }
 
@@ -65,7 +65,7 @@ final class GroupCommitter: Sendable {
     ///
     /// Cancellation does not end the wait, because the caller must learn whether its record is durable.
     func perform(_ work: JournalWriter.Work) async throws(StoreError) {
-        await self.waitForRoom()
+        await self.waitForCapacity()
         let refusal = await withCheckedContinuation { (continuation: CheckedContinuation<StoreError?, Never>) in
             self.submit(work) { continuation.resume(returning: $0) }
         }
@@ -97,7 +97,7 @@ final class GroupCommitter: Sendable {
     func close() async {
         self.inbox.withLock { inbox in
             if inbox.fault == nil {
-                inbox.fault = .closed(self.folder.path)
+                inbox.fault = .closed(self.directory.path)
             }
         }
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
@@ -117,7 +117,7 @@ final class GroupCommitter: Sendable {
                 try database.checkpoint(.truncate)
                 completion(nil)
             } catch {
-                completion(.writing(to: self.folder.database, error))
+                completion(.writing(to: self.directory.database, error))
             }
         }
     }
@@ -126,7 +126,7 @@ final class GroupCommitter: Sendable {
         do {
             return try await self.database.writeWithoutTransaction { try Durability.read($0) }
         } catch {
-            throw .reading(from: self.folder.database, error)
+            throw .reading(from: self.directory.database, error)
         }
     }
 
@@ -135,7 +135,7 @@ final class GroupCommitter: Sendable {
         try? self.database.close()
     }
 
-    private func waitForRoom() async {
+    private func waitForCapacity() async {
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             let hasRoom = self.inbox.withLock { inbox in
                 guard inbox.pending.count >= JournalLimits.pendingCalls, inbox.fault == nil else {
@@ -169,9 +169,9 @@ final class GroupCommitter: Sendable {
     }
 
     private func endWait(_ inbox: inout Inbox) {
-        if inbox.isWaitingForCompany, inbox.hasCompany || inbox.unanswered.isEmpty {
-            inbox.isWaitingForCompany = false
-            self.company.signal()
+        if inbox.isWaitingForAnswers, inbox.hasJoinableWork || inbox.unanswered.isEmpty {
+            inbox.isWaitingForAnswers = false
+            self.workArrived.signal()
         }
     }
 
@@ -206,18 +206,18 @@ final class GroupCommitter: Sendable {
     /// Waits for calls that can join the open transaction while it expects answers to its alerts.
     ///
     /// Returns none when it is time to commit.
-    private func latecomers(to group: [Call], until end: DispatchTime) -> [Call] {
+    private func joiningCalls(to group: [Call], until end: DispatchTime) -> [Call] {
         repeat {
             let (calls, mustWait) = self.inbox.withLock { inbox in
                 let calls = inbox.take(beside: group)
-                inbox.isWaitingForCompany = calls.isEmpty && !inbox.hasCompany && !inbox.unanswered.isEmpty
-                return (calls, inbox.isWaitingForCompany)
+                inbox.isWaitingForAnswers = calls.isEmpty && !inbox.hasJoinableWork && !inbox.unanswered.isEmpty
+                return (calls, inbox.isWaitingForAnswers)
             }
             guard mustWait else {
                 self.admit(calls.count)
                 return calls
             }
-        } while self.company.wait(timeout: end) == .success
+        } while self.workArrived.wait(timeout: end) == .success
         return []
     }
 
@@ -245,7 +245,7 @@ final class GroupCommitter: Sendable {
                 refusals += try self.writer.withLock { writer in
                     try group[refusals.count...].map { try writer.perform($0.work, in: database) }
                 }
-                group += self.latecomers(to: group, until: end)
+                group += self.joiningCalls(to: group, until: end)
             }
             self.inbox.withLock { $0.unanswered = [] }
             #if DEBUG
@@ -256,7 +256,7 @@ final class GroupCommitter: Sendable {
         } catch {
             // A failed rollback does not matter: the store is now unusable, and SQLite rolls back at the next start.
             try? database.execute(sql: "ROLLBACK")
-            let fault = StoreError.writing(to: self.folder.database, error)
+            let fault = StoreError.writing(to: self.directory.database, error)
             return self.fail(group, with: fault)
         }
     }
@@ -282,7 +282,7 @@ final class GroupCommitter: Sendable {
 
 extension GroupCommitter.Inbox {
     /// Whether any pending call may join an open transaction that has room.
-    fileprivate var hasCompany: Bool {
+    fileprivate var hasJoinableWork: Bool {
         self.pending.contains { $0.work.mayJoin }
     }
 

@@ -15,12 +15,12 @@ struct JournalWriter {
         case createRun(RunRow, first: [JournalRecord], answering: Int64? = nil, settings: [StoreSetting] = [])
         case append([JournalRecord], RunUpdate?)
         case setSetting(key: String, value: String)
-        case takeAlerts([AlertRow], @Sendable ([Int64?]) -> Void)
+        case acceptAlerts([AlertRow], @Sendable ([Int64?]) -> Void)
         case answerAlerts([Int64], String)
         case resolveAlerts([AlertEnd], String, @Sendable ([Bool]) -> Void)
-        case forgetAlerts(before: Int64)
-        case forgetRun(Int64, @Sendable (Bool) -> Void)
-        case forgetTombstones(before: Int64)
+        case pruneAlerts(before: Int64)
+        case pruneRun(Int64, @Sendable (Bool) -> Void)
+        case pruneTombstones(before: Int64)
 
         /// The alerts that this work answers.
         var answeredAlerts: [Int64] {
@@ -37,7 +37,7 @@ struct JournalWriter {
         var mayJoin: Bool {
             switch self {
             case .createRun, .append, .setSetting, .answerAlerts: true
-            case .takeAlerts, .resolveAlerts, .forgetAlerts, .forgetRun, .forgetTombstones: false
+            case .acceptAlerts, .resolveAlerts, .pruneAlerts, .pruneRun, .pruneTombstones: false
             }
         }
 
@@ -48,12 +48,12 @@ struct JournalWriter {
                 Weight(first) + Weight(records: 1 + settings.count, bytes: row.plan.count + row.source.utf8.count)
             case .append(let records, _): Weight(records)
             case .setSetting(_, let value): Weight(records: 1, bytes: value.utf8.count)
-            case .takeAlerts(let rows, _):
+            case .acceptAlerts(let rows, _):
                 Weight(records: rows.count, bytes: rows.reduce(0) { $0 + $1.body.utf8.count })
             case .answerAlerts(let numbers, _): Weight(records: numbers.count, bytes: 0)
             case .resolveAlerts(let ends, _, _): Weight(records: ends.count, bytes: 0)
-            case .forgetRun: Weight(records: PruningWriter.recordsPerSlice, bytes: 0)
-            case .forgetAlerts, .forgetTombstones: Weight(records: JournalLimits.recordsPerTransaction, bytes: 0)
+            case .pruneRun: Weight(records: PruningWriter.recordsPerSlice, bytes: 0)
+            case .pruneAlerts, .pruneTombstones: Weight(records: JournalLimits.recordsPerTransaction, bytes: 0)
             }
         }
     }
@@ -95,13 +95,13 @@ struct JournalWriter {
             }
         case .append(let records, let update): return try self.append(records, update, in: database)
         case .setSetting(let key, let value): try self.set(key, to: value, in: database)
-        case .takeAlerts(let rows, let taken): taken(try AlertInbox.take(rows, in: database))
+        case .acceptAlerts(let rows, let taken): taken(try AlertInbox.take(rows, in: database))
         case .answerAlerts(let numbers, let answer): try AlertInbox.answer(numbers, answer, in: database)
         case .resolveAlerts(let ends, let answer, let areNew):
             areNew(try AlertInbox.resolve(ends, answer, in: database))
-        case .forgetRun(let number, let gone): gone(try PruningWriter.forget(number, in: database))
-        case .forgetTombstones(let moment): try PruningWriter.forgetTombstones(before: moment, in: database)
-        case .forgetAlerts(let moment): try AlertInbox.forget(before: moment, in: database)
+        case .pruneRun(let number, let gone): gone(try PruningWriter.discard(number, in: database))
+        case .pruneTombstones(let moment): try PruningWriter.pruneTombstones(before: moment, in: database)
+        case .pruneAlerts(let moment): try AlertInbox.discard(before: moment, in: database)
         }
         return nil
     }
@@ -251,7 +251,7 @@ struct JournalWriter {
     }
 
     private mutating func remember(_ run: String, _ tail: Tail) {
-        if self.tails.count >= JournalLimits.rememberedRuns {
+        if self.tails.count >= JournalLimits.cachedRuns {
             self.tails.removeAll(keepingCapacity: true)
         }
         self.tails[run] = tail

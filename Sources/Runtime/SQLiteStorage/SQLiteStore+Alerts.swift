@@ -12,7 +12,7 @@ extension SQLiteStore {
     /// `beforeFlush` receives the same result on the writer's thread as soon as the rows are written. A run that then
     /// answers an alert becomes durable only together with it, and shares its flush. The flush waits briefly until each
     /// alert is answered or passed to ``leaveUnanswered(_:)``.
-    package func takeAlerts(
+    package func acceptAlerts(
         _ rows: [AlertRow],
         beforeFlush: (@Sendable ([Int64?]) -> Void)? = nil
     ) async throws(StoreError) -> [Int64?] {
@@ -25,7 +25,7 @@ extension SQLiteStore {
         let numbers = Box<Int64?>()
         let writer = try self.writer()
         try await writer.perform(
-            .takeAlerts(rows) { taken in
+            .acceptAlerts(rows) { taken in
                 numbers.value.withLock { $0 = taken }
                 if let beforeFlush {
                     writer.expectAnswers(to: taken.compactMap { $0 })
@@ -52,7 +52,7 @@ extension SQLiteStore {
         try await self.answerAlerts(numbers, AlertInbox.expired)
     }
 
-    /// Says for each row whether ``takeAlerts(_:beforeFlush:)`` would find it a duplicate.
+    /// Says for each row whether ``acceptAlerts(_:beforeFlush:)`` would find it a duplicate.
     package func hasAlerts(_ rows: [AlertRow]) async throws(StoreError) -> [Bool] {
         try await self.read { database in
             let query = try database.cachedStatement(
@@ -77,8 +77,8 @@ extension SQLiteStore {
     }
 
     /// Prunes the answered alerts that arrived before `moment`.
-    package func forgetAlerts(before moment: Int64) async throws(StoreError) {
-        try await self.writer().perform(.forgetAlerts(before: moment))
+    package func pruneAlerts(before moment: Int64) async throws(StoreError) {
+        try await self.writer().perform(.pruneAlerts(before: moment))
     }
 
     /// Returns all unanswered alerts, in arrival order.
@@ -228,7 +228,7 @@ enum AlertInbox {
     }
 
     /// Prunes a limited batch, so that other writers do not wait long.
-    static func forget(before moment: Int64, in database: Database) throws {
+    static func discard(before moment: Int64, in database: Database) throws {
         try database.execute(
             sql: """
                 DELETE FROM alert WHERE number IN

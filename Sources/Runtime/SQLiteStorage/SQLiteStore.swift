@@ -36,14 +36,14 @@ package final class SQLiteStore: Store {
     private let lock: EngineLock?
 
     private init(
-        _ folder: StoreDirectory,
+        _ directory: StoreDirectory,
         mode: Mode,
         term: UInt64,
         reader: DatabaseQueue,
         committer: GroupCommitter?,
         lock: EngineLock?
     ) {
-        self.path = folder.database
+        self.path = directory.database
         self.mode = mode
         self.term = term
         self.reader = reader
@@ -64,52 +64,52 @@ package final class SQLiteStore: Store {
     ///
     /// An engine creates the directory and the store if they are missing.
     package static func open(
-        folder path: String,
+        directory path: String,
         mode: Mode,
         faults: StoreFaults = StoreFaults()
     ) throws(StoreError) -> SQLiteStore {
-        let folder = StoreDirectory(path: path)
+        let directory = StoreDirectory(path: path)
         switch mode {
-        case .engine: return try self.openEngine(folder, faults: faults)
-        case .readOnly: return try self.openReader(folder)
+        case .engine: return try self.openEngine(directory, faults: faults)
+        case .readOnly: return try self.openReader(directory)
         }
     }
 
-    private static func openEngine(_ folder: StoreDirectory, faults: StoreFaults) throws(StoreError) -> SQLiteStore {
-        try folder.prepare()
-        let lock = try EngineLock(folder)
-        try folder.createDatabase()
+    private static func openEngine(_ directory: StoreDirectory, faults: StoreFaults) throws(StoreError) -> SQLiteStore {
+        try directory.prepare()
+        let lock = try EngineLock(directory)
+        try directory.createDatabase()
         do {
             #if DEBUG
-            let database = try Connection.writing(to: folder.database, pageLimit: faults.pageLimit)
+            let database = try Connection.writing(to: directory.database, pageLimit: faults.pageLimit)
             #else
-            let database = try Connection.writing(to: folder.database, pageLimit: nil)
+            let database = try Connection.writing(to: directory.database, pageLimit: nil)
             #endif
             let term = try database.write { try StoreSchema.startTerm($0) }
             return SQLiteStore(
-                folder,
+                directory,
                 mode: .engine,
                 term: term,
-                reader: try Connection.reading(from: folder.database),
-                committer: GroupCommitter(database, folder: folder, faults: faults),
+                reader: try Connection.reading(from: directory.database),
+                committer: GroupCommitter(database, directory: directory, faults: faults),
                 lock: lock
             )
         } catch {
-            throw .opening(folder.database, error)
+            throw .opening(directory.database, error)
         }
     }
 
-    private static func openReader(_ folder: StoreDirectory) throws(StoreError) -> SQLiteStore {
-        try folder.inspect()
-        guard folder.hasDatabase else {
-            throw StoreError(.noStore, "there is no store in \(folder.path); an engine creates it when it starts")
+    private static func openReader(_ directory: StoreDirectory) throws(StoreError) -> SQLiteStore {
+        try directory.inspect()
+        guard directory.hasDatabase else {
+            throw StoreError(.noStore, "there is no store in \(directory.path); an engine creates it when it starts")
         }
         do {
-            let reader = try Connection.reading(from: folder.database)
+            let reader = try Connection.reading(from: directory.database)
             let term = try reader.read { try StoreSchema.term($0) }
-            return SQLiteStore(folder, mode: .readOnly, term: term, reader: reader, committer: nil, lock: nil)
+            return SQLiteStore(directory, mode: .readOnly, term: term, reader: reader, committer: nil, lock: nil)
         } catch {
-            throw .opening(folder.database, error)
+            throw .opening(directory.database, error)
         }
     }
 

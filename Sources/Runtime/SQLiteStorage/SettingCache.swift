@@ -50,7 +50,7 @@ final class SettingCache: Sendable {
     }
 
     /// Clears the cache after settings were removed.
-    func forget() {
+    func discard() {
         self.state.withLock { state in
             state.changes += 1
             state.values = [:]

@@ -46,20 +46,20 @@ struct StoreDirectory: Hashable, Sendable {
             throw self.cannotOpen("cannot access the store's directory", errno)
         }
         guard status.st_mode & S_IFMT != S_IFLNK else {
-            throw StoreError(.unsafeFolder, "\(self.path) is a symbolic link; use the directory that it points to")
+            throw StoreError(.unsafeDirectory, "\(self.path) is a symbolic link; use the directory that it points to")
         }
         guard status.st_mode & S_IFMT == S_IFDIR else {
-            throw StoreError(.unsafeFolder, "\(self.path) is not a directory")
+            throw StoreError(.unsafeDirectory, "\(self.path) is not a directory")
         }
         guard status.st_uid == geteuid() else {
             throw StoreError(
-                .unsafeFolder,
+                .unsafeDirectory,
                 "\(self.path) belongs to user \(status.st_uid), but this process runs as user \(geteuid()); "
                     + "run it as the owner"
             )
         }
         guard status.st_mode & 0o022 == 0 else {
-            throw StoreError(.unsafeFolder, "\(self.path) is writable by other users; run: chmod 700 '\(self.path)'")
+            throw StoreError(.unsafeDirectory, "\(self.path) is writable by other users; run: chmod 700 '\(self.path)'")
         }
     }
 
@@ -75,7 +75,7 @@ struct StoreDirectory: Hashable, Sendable {
             }
             var status = stat()
             guard lstat(self.database, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-                throw StoreError(.unsafeFolder, "\(self.database) is not a regular file")
+                throw StoreError(.unsafeDirectory, "\(self.database) is not a regular file")
             }
             return
         }
@@ -90,8 +90,8 @@ struct StoreDirectory: Hashable, Sendable {
     /// Flushes a directory's entries to disk.
     ///
     /// A file system that cannot do so is tolerated.
-    private func flush(_ folder: String) {
-        let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    private func flush(_ directory: String) {
+        let descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else {
             return
         }

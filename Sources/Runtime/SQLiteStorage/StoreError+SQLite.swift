@@ -10,10 +10,10 @@ extension StoreError {
         if let error = error as? StoreError {
             return error
         }
-        let (failure, cure) = Self.explain(error)
+        let (failure, remedy) = Self.explain(error)
         return Self(
             .writeFailed(failure),
-            "writing to \(path) failed: \(Self.detail(of: error)); \(cure); nothing more is written until a restart"
+            "writing to \(path) failed: \(Self.detail(of: error)); \(remedy); nothing more is written until a restart"
         )
     }
 
@@ -28,11 +28,11 @@ extension StoreError {
         guard (error as? DatabaseError)?.resultCode != .SQLITE_NOTADB else {
             return Self(.foreignFile, "\(path) is not a SQLite database")
         }
-        let (_, cure) = Self.explain(error)
-        return Self(.cannotOpen, "cannot open \(path): \(Self.detail(of: error)); \(cure)")
+        let (_, remedy) = Self.explain(error)
+        return Self(.cannotOpen, "cannot open \(path): \(Self.detail(of: error)); \(remedy)")
     }
 
-    private static func explain(_ error: any Error) -> (WriteFailure, cure: String) {
+    private static func explain(_ error: any Error) -> (WriteFailure, remedy: String) {
         switch (error as? DatabaseError)?.resultCode {
         case .SQLITE_FULL: (.diskFull, "free space on its disk")
         case .SQLITE_IOERR: (.inputOutput, "check the disk and the kernel's log")

@@ -32,14 +32,14 @@ package struct StoreStatus: Hashable, Sendable {
     /// Reads a store's status.
     ///
     /// Runs in the state `doubtful`, if given, are counted as in doubt.
-    package static func of(folder path: String, doubtful: String? = nil) async -> StoreStatus {
-        let folder = StoreDirectory(path: path)
-        let nearest = Self.nearest(folder.path)
+    package static func of(directory path: String, doubtful: String? = nil) async -> StoreStatus {
+        let directory = StoreDirectory(path: path)
+        let nearest = Self.nearest(directory.path)
         var outlook = StoreStatus(state: .missing(nearest: nearest, isWritable: Self.isWritable(nearest)))
         outlook.freeBytes = Self.freeBytes(nearest)
-        outlook.engine = Self.lockHolder(folder.lock)
+        outlook.engine = Self.lockHolder(directory.lock)
         do throws(StoreError) {
-            let store = try SQLiteStore.open(folder: path, mode: .readOnly)
+            let store = try SQLiteStore.open(directory: path, mode: .readOnly)
             let unfinished = try await store.runs(.unfinished).count
             var inDoubt = 0
             if let doubtful {
@@ -50,7 +50,7 @@ package struct StoreStatus: Hashable, Sendable {
             outlook.state = .there(schema: StoreSchema.version, runs: runs, unfinished: unfinished, inDoubt: inDoubt)
         } catch {
             // If the directory does not exist, the state of its ancestor is more informative.
-            if nearest == folder.path, error.code != .noStore {
+            if nearest == directory.path, error.code != .noStore {
                 outlook.state = .refused(error)
             }
         }

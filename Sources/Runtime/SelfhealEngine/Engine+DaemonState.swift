@@ -34,7 +34,7 @@ extension Engine {
                     ended: isOver ? Instant(milliseconds: summary.updatedAt) : nil,
                     outcome: summary.outcome.flatMap { RunOutcome(rawValue: $0) }
                 )
-                run.person = summary.requestedBy == Self.watchName.text ? nil : PersonName(summary.requestedBy)
+                run.person = summary.requestedBy == Self.daemonName.text ? nil : PersonName(summary.requestedBy)
                 run.subject = alerts[summary.id]?.concern
                 run.alert = alerts[summary.id]?.subject
                 run.alertBegan = alerts[summary.id]?.began ?? ""
@@ -48,7 +48,7 @@ extension Engine {
                 }
                 run.hasLeftDoubt = summary.state == RunState.endedInDoubt.rawValue
                 run.locks = summary.locks
-                run.isTakenUp = !isOver
+                run.isResumed = !isOver
                 run.isWaiting = [.waitingForApproval, .inDoubt].contains(RunState(rawValue: summary.state))
                 return run
             }
@@ -56,9 +56,9 @@ extension Engine {
         where runs[index].isWaiting && (!runs[index].locks.isEmpty || runs[index].alert != nil) {
             // An unreadable run is reported when it is driven.
             let machine = try? await StoredRun(id: runs[index].run, store: self.store).machine()
-            runs[index].isAsked = machine?.isAskedWhetherToBegin ?? false
+            runs[index].isAsked = machine?.awaitsStartApproval ?? false
         }
-        let window = self.configuration.watch.brakeWindow
+        let window = self.configuration.watch.breakerWindow
         for index in runs.indices
         where runs[index].person == nil && self.clock.now.elapsed(since: runs[index].began) < window {
             runs[index].hasActed = await self.hasActed(runs[index].run, ending: runs[index].outcome)
@@ -83,7 +83,7 @@ extension Engine {
     }
 
     /// Notifies an active run that its trigger has resolved, and returns whether it accepted the event.
-    package func tellCleared(_ run: RunID, what: String) async -> Bool {
+    package func notifyTriggerCleared(_ run: RunID, what: String) async -> Bool {
         await self.handle(of: run)?.submit { .triggerCleared(what: what, at: $0) } ?? false
     }
 
@@ -123,7 +123,7 @@ extension Engine {
     /// The requester of triggered runs.
     ///
     /// It contains a space, so it cannot clash with a login or a person's name.
-    package static let watchName: PersonName = "selfheal serve"
+    package static let daemonName: PersonName = "selfheal serve"
 
     /// Sends a notification that concerns no run.
     ///

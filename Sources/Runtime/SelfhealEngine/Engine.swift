@@ -57,7 +57,7 @@ package final class Engine: Sendable {
     let freezes: FreezeStore
     /// The recent and in-progress changes of all runs.
     private let ledger = SharedLedger()
-    private let commonTexts = EncodingCache()
+    private let encodingCache = EncodingCache()
     private let server: Mutex<ControlServer?> = Mutex(nil)
     private let state = Mutex(State())
     /// The daemon, if one is attached.
@@ -68,9 +68,9 @@ package final class Engine: Sendable {
 
     package static let socketName = "control.sock"
     /// The number of attempts to resume a run that operators modify concurrently.
-    private static let takeUps = 3
+    private static let resumeAttempts = 3
     /// The maximum time by which sweeping old receipts may delay the end of a run.
-    private static let sweepPatience = Duration.seconds(15)
+    private static let sweepTimeout = Duration.seconds(15)
 
     /// Locks the store and starts listening for operators.
     ///
@@ -80,7 +80,7 @@ package final class Engine: Sendable {
         let engine = try Engine(configuration)
         do {
             let server = try ControlServer.start(
-                path: "\(configuration.storeFolder)/\(self.socketName)",
+                path: "\(configuration.storeDirectory)/\(self.socketName)",
                 limits: .engine
             ) { [weak engine] request, peer in
                 guard let engine else {
@@ -91,7 +91,7 @@ package final class Engine: Sendable {
             }
             engine.server.withLock { $0 = server }
             if let group = configuration.storeGroup {
-                try OperatorGroup.admit(group, to: configuration.storeFolder, socket: self.socketName)
+                try OperatorGroup.admit(group, to: configuration.storeDirectory, socket: self.socketName)
             }
         } catch let error as OperatorGroup.Failure {
             throw EngineError(error.description)
@@ -103,7 +103,7 @@ package final class Engine: Sendable {
 
     private init(_ configuration: SelfhealConfiguration) throws(EngineError) {
         do {
-            self.store = try SQLiteStore.open(folder: configuration.storeFolder, mode: .engine)
+            self.store = try SQLiteStore.open(directory: configuration.storeDirectory, mode: .engine)
             try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
             self.prober = try SocketProber()
             self.client = try SSHClient()
@@ -115,7 +115,7 @@ package final class Engine: Sendable {
         self.locks = LockManager(store: self.store) { SystemWallClock().now }
         self.freezes = FreezeStore(store: self.store)
         self.transfer = CurlTransfer()
-        self.requests = RequestLedger(storeFolder: configuration.storeFolder)
+        self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
         self.settings = Mutex(try Settings(configuration, over: self.transfer))
     }
@@ -134,7 +134,7 @@ package final class Engine: Sendable {
     ///
     /// - Throws: ``EngineError`` if a channel is invalid or the store has changed. Nothing is changed in that case.
     package func reconfigure(_ configuration: SelfhealConfiguration) throws(EngineError) {
-        guard configuration.storeFolder == self.configuration.storeFolder,
+        guard configuration.storeDirectory == self.configuration.storeDirectory,
             configuration.storeGroup == self.configuration.storeGroup
         else {
             throw EngineError("changing 'store:' needs a restart")
@@ -158,15 +158,15 @@ package final class Engine: Sendable {
         await self.client.shutDown()
         await self.prober.shutdown()
         await self.transfer.shutdown()
-        self.supervisor.tidyUp()
+        self.supervisor.removeSpares()
         await self.store.close()
     }
 
     package var probes: any ProbeRunner {
-        self.eyes
+        self.probeRunner
     }
 
-    private var eyes: LiveProbeRunner {
+    private var probeRunner: LiveProbeRunner {
         LiveProbeRunner(
             prober: self.prober,
             client: self.client,
@@ -205,7 +205,7 @@ package final class Engine: Sendable {
         var own = binding
         own.inventory = Inventory(clusterName: "", clusterID: "", nodes: [], services: [])
         let now = self.clock.now.milliseconds
-        let plan = try self.commonTexts.text(of: binding.plan)
+        let plan = try self.encodingCache.text(of: binding.plan)
         let summary = RunSummary(
             id: binding.run.text,
             runbook: binding.plan.runbook,
@@ -225,7 +225,7 @@ package final class Engine: Sendable {
             summary: summary,
             plan: try own.canonicalBytes(withPlan: plan.bytes),
             source: source,
-            inventory: try self.commonTexts.text(of: binding.inventory)
+            inventory: try self.encodingCache.text(of: binding.inventory)
         )
     }
 
@@ -257,14 +257,14 @@ package final class Engine: Sendable {
         waitsForLock: @Sendable (Bool) -> Void = { _ in }
     ) async throws -> RunOutcome {
         try await self.stopping(run) {
-            for _ in 1..<Self.takeUps {
+            for _ in 1..<Self.resumeAttempts {
                 do {
-                    return try await self.takeUp(run, observer, despiteDoubt, waitsForLock)
+                    return try await self.resumeRun(run, observer, despiteDoubt, waitsForLock)
                 } catch let error as StoreError where error.isSequenceConflict {
                     // An operator modified the stored run while it was being read.
                 }
             }
-            return try await self.takeUp(run, observer, despiteDoubt, waitsForLock)
+            return try await self.resumeRun(run, observer, despiteDoubt, waitsForLock)
         }
     }
 
@@ -272,7 +272,7 @@ package final class Engine: Sendable {
     func stopping(_ run: RunID, ifDamaged body: () async throws -> RunOutcome) async throws -> RunOutcome {
         do {
             return try await body()
-        } catch  where error.tellsOfDamage {
+        } catch  where error.indicatesCorruption {
             let now = self.clock.now.milliseconds
             let state = RunState.stopped.rawValue
             // The journal error is thrown even if this write fails.
@@ -284,7 +284,7 @@ package final class Engine: Sendable {
         }
     }
 
-    private func takeUp(
+    private func resumeRun(
         _ run: RunID,
         _ observer: any RunObserver,
         _ despiteDoubt: Bool,
@@ -303,7 +303,7 @@ package final class Engine: Sendable {
         if refusal == nil {
             refusal = try await self.takeLocks(for: binding, isNew: isNew, waits: waitsForLock)
         }
-        return try await self.carryOut(
+        return try await self.execute(
             binding,
             secrets: secrets,
             isFresh: isFresh,
@@ -314,7 +314,7 @@ package final class Engine: Sendable {
         )
     }
 
-    func carryOut(
+    func execute(
         _ binding: RunBinding,
         secrets: RunSecrets,
         isFresh: Bool,
@@ -328,14 +328,14 @@ package final class Engine: Sendable {
             client: self.client,
             term: Term(self.store.term),
             family: try await self.family(),
-            localFolder: self.receiptFolder,
+            localDirectory: self.receiptDirectory,
             supervisor: self.supervisor,
             memory: memory,
             // A slow connection can delay a command until after a freeze.
-            objection: { act in act.effectClass.changesTheWorld ? self.freezes.known?.refusal : nil }
+            objection: { act in act.effectClass.isMutating ? self.freezes.known?.refusal : nil }
         )
         let guardRails = try await self.guardRails(for: binding, after: isFresh ? [] : self.store.events(of: run))
-        var (secrets, probes) = (secrets, self.eyes)
+        var (secrets, probes) = (secrets, self.probeRunner)
         probes.secrets = probes.secrets.limited(to: binding)
         secrets.configured = probes.secrets
         let requests = CurlRequestRunner(transfer: self.transfer, inventory: binding.inventory, secrets: probes.secrets)
@@ -344,7 +344,7 @@ package final class Engine: Sendable {
         #endif
         let driver = RunDriver(
             binding: binding,
-            world: RunDriver.World(
+            dependencies: RunDriver.Dependencies(
                 log: log,
                 commands: GuardedCommands(base: commands, guardRails: guardRails),
                 requests: GuardedRequests(base: requests, guardRails: guardRails),
@@ -365,8 +365,8 @@ package final class Engine: Sendable {
         // A run that has not started cannot have any operator events.
         let history = isFresh ? [] : try await self.store.events(of: run)
         let outcome = try await driver.run(history: history, refusal: refusal)
-        try await self.locks.giveBack(binding.plan.locks, of: run)
-        await commands.sweep(by: StoredSweeps(store: self.store), within: Self.sweepPatience)
+        try await self.locks.releaseLocks(binding.plan.locks, of: run)
+        await commands.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
         return outcome
     }
 
@@ -385,10 +385,10 @@ package final class Engine: Sendable {
         return AdmissionGuard(
             admission,
             ledger: self.ledger,
-            probes: AdmissionProbes(self.eyes, in: binding.inventory, timeout: watch.timeout),
+            probes: AdmissionProbes(self.probeRunner, in: binding.inventory, timeout: watch.timeout),
             limits: { self.configuration.watch.touch },
             freeze: { [freezes = self.freezes] in try await freezes.current() },
-            blindness: self.watch.withLock { $0?.blindness }
+            connectivityProblem: self.watch.withLock { $0?.connectivityProblem }
         )
     }
 
@@ -463,7 +463,7 @@ private struct DrivenRun: ReachableRun {
 
 extension Error {
     /// Whether the error means that a run's journal or plan is corrupt, as opposed to inaccessible.
-    var tellsOfDamage: Bool {
+    var indicatesCorruption: Bool {
         if case .corrupt? = (self as? StoreError)?.code { true } else { self is ReplayError }
     }
 }

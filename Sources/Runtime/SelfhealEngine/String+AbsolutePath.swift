@@ -6,10 +6,10 @@ import Glibc
 extension String {
     /// The absolute path, for processes with another working directory.
     package var absolutePath: String {
-        guard !self.hasPrefix("/"), let folder = getcwd(nil, 0) else {
+        guard !self.hasPrefix("/"), let directory = getcwd(nil, 0) else {
             return self
         }
-        defer { free(folder) }
-        return "\(String(cString: folder))/\(self)"
+        defer { free(directory) }
+        return "\(String(cString: directory))/\(self)"
     }
 }

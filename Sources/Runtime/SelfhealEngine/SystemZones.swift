@@ -8,7 +8,7 @@ package import RunPlan
 
 /// The system's database of time zones.
 package enum SystemZones {
-    private static let folder = "/usr/share/zoneinfo"
+    private static let directory = "/usr/share/zoneinfo"
     private static let nameLimit = 64
 
     private struct NoZone: Error {
@@ -43,7 +43,7 @@ package enum SystemZones {
         else {
             throw NoZone(reason: "unknown time zone")
         }
-        return try ZoneRules(name: name, file: self.bytes(at: "\(self.folder)/\(name)"))
+        return try ZoneRules(name: name, file: self.bytes(at: "\(self.directory)/\(name)"))
     }
 
     private static func bytes(at path: String) throws(NoZone) -> [UInt8] {

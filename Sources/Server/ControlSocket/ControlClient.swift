@@ -158,7 +158,7 @@ extension ControlClient {
 
     /// The next part of the reply; `nil` at its end.
     private func nextFrame(until deadline: ContinuousClock.Instant?) throws(ControlError) -> [UInt8]? {
-        var piece = [UInt8](repeating: 0, count: UnixSocket.pieceBytes)
+        var piece = [UInt8](repeating: 0, count: UnixSocket.chunkBytes)
         while true {
             if let frame = try self.incoming.withLock({ (buffer) throws(ControlError) in try buffer.next() }) {
                 return try self.accept(frame)

@@ -45,7 +45,7 @@ final class ControlConnection: @unchecked Sendable {
     /// It is resumed with whether to continue.
     private var producer: CheckedContinuation<Bool, Never>?
     private var isStreaming = false
-    private var piece = [UInt8](repeating: 0, count: UnixSocket.pieceBytes)
+    private var piece = [UInt8](repeating: 0, count: UnixSocket.chunkBytes)
     private var peer: ControlPeer?
 
     init(_ descriptor: Int32, queue: DispatchQueue, limits: ControlLimits, handler: @escaping ControlServer.Handler) {
@@ -92,7 +92,7 @@ final class ControlConnection: @unchecked Sendable {
     /// Whether the client is waiting for a reply that is not fully sent.
     ///
     /// An endless stream does not count.
-    var owesAnswer: Bool {
+    var hasPendingReply: Bool {
         switch self.phase {
         case .answering: !self.isStreaming
         case .leaving: true
@@ -139,7 +139,7 @@ final class ControlConnection: @unchecked Sendable {
 extension ControlConnection {
     /// Reads all available data, because Dispatch may signal a hang-up only once, even if a request precedes it.
     private func receive() {
-        for _ in 0..<self.limits.requestBytes / UnixSocket.pieceBytes + 3 {
+        for _ in 0..<self.limits.requestBytes / UnixSocket.chunkBytes + 3 {
             switch UnixSocket.receive(into: &self.piece, from: self.descriptor) {
             case .wouldBlock: return
             case .ended: return self.close()
@@ -247,7 +247,7 @@ extension ControlConnection {
                 self.sent += count
                 self.deadline = .now + self.limits.replyTime
             case .wouldBlock:
-                self.waitForRoom()
+                self.waitUntilWritable()
                 return
             case .ended:
                 self.close()
@@ -258,7 +258,7 @@ extension ControlConnection {
     }
 
     /// Waits until the socket is writable again, and resumes the producer if little is queued.
-    private func waitForRoom() {
+    private func waitUntilWritable() {
         if self.isWriteSuspended {
             self.isWriteSuspended = false
             self.writeSource.resume()

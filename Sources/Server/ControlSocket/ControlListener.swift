@@ -60,7 +60,7 @@ final class ControlListener: @unchecked Sendable {
             if !self.isStopped {
                 self.isStopped = true
                 self.source.cancel()
-                for connection in self.connections.values where !connection.owesAnswer {
+                for connection in self.connections.values where !connection.hasPendingReply {
                     connection.close()
                 }
             }
@@ -69,7 +69,7 @@ final class ControlListener: @unchecked Sendable {
     }
 
     private func closeWhenAnswered(by end: ContinuousClock.Instant, _ completion: @escaping @Sendable () -> Void) {
-        guard self.connections.values.contains(where: \.owesAnswer), ContinuousClock.now < end else {
+        guard self.connections.values.contains(where: \.hasPendingReply), ContinuousClock.now < end else {
             self.timer.cancel()
             for connection in self.connections.values {
                 connection.close()

@@ -78,7 +78,7 @@ enum UnixSocket {
     }
 
     /// The maximum number of bytes per read.
-    static let pieceBytes = 64 << 10
+    static let chunkBytes = 64 << 10
 
     /// Reads into the start of `piece`.
     static func receive(into piece: inout [UInt8], from descriptor: Int32) -> Transfer {
@@ -146,12 +146,12 @@ enum UnixSocket {
         guard let slash = path.lastIndex(of: "/") else {
             throw ControlError(.system, "the control socket's name \(path) is too long; \(room) bytes is the limit")
         }
-        let folder = unsafe open(String(path[..<slash]), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard folder >= 0 else {
+        let directory = unsafe open(String(path[..<slash]), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard directory >= 0 else {
             return errno
         }
-        defer { close(folder) }
-        let short = "/proc/self/fd/\(folder)\(path[slash...])"
+        defer { close(directory) }
+        let short = "/proc/self/fd/\(directory)\(path[slash...])"
         guard short.utf8.count <= room else {
             throw ControlError(.system, "the control socket's name \(path) is too long; \(room) bytes is the limit")
         }

@@ -267,7 +267,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
     }
 
     private func leave(_ context: ChannelHandlerContext) {
-        self.wait(self.limits.leaveTime, context)
+        self.wait(self.limits.lingerTime, context)
         context.close(mode: self.hasEnded ? .all : .output, promise: nil)
     }
 

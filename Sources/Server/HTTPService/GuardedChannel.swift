@@ -114,7 +114,7 @@ final class OpenConnections: Sendable {
         var isClosed = false
 
         /// Removes and returns the connection that has been idle longest.
-        mutating func takeLongestResting() -> (any Channel)? {
+        mutating func removeLongestIdle() -> (any Channel)? {
             guard let longest = self.resting.min(by: { $0.value < $1.value })?.key else {
                 return nil
             }
@@ -134,7 +134,7 @@ final class OpenConnections: Sendable {
         let (isClosed, loser) = self.contents.withLock { contents in
             contents.channels[ObjectIdentifier(channel)] = channel
             return (
-                contents.isClosed, contents.channels.count >= self.places ? contents.takeLongestResting() : nil
+                contents.isClosed, contents.channels.count >= self.places ? contents.removeLongestIdle() : nil
             )
         }
         loser?.close(promise: nil)

@@ -96,7 +96,7 @@ package struct HTTPLimits: Hashable, Sendable {
     /// The time allowed for a client to read a response.
     package var answerTime = Duration.seconds(10)
     /// The time allowed for reading the last response before a connection is closed.
-    package var leaveTime = Duration.seconds(2)
+    package var lingerTime = Duration.seconds(2)
 
     package init() {}
 }

@@ -12,7 +12,7 @@ package enum OperatorGroup {
         package let description: String
     }
 
-    package static func admit(_ name: String, to folder: String, socket: String) throws(Failure) {
+    package static func admit(_ name: String, to directory: String, socket: String) throws(Failure) {
         var entry = group()
         var buffer = [CChar](repeating: 0, count: 65_536)
         var found: UnsafeMutablePointer<group>?
@@ -22,7 +22,7 @@ package enum OperatorGroup {
                     "the unix group '\(name)' in 'store.group' does not exist"
             )
         }
-        for (path, mode) in [(folder, mode_t(0o710)), ("\(folder)/\(socket)", mode_t(0o660))] {
+        for (path, mode) in [(directory, mode_t(0o710)), ("\(directory)/\(socket)", mode_t(0o660))] {
             guard chown(path, uid_t.max, entry.gr_gid) == 0, chmod(path, mode) == 0 else {
                 let reason = String(cString: strerror(errno)).lowercased()
                 throw Failure(

@@ -231,14 +231,14 @@ package final class FakeHosts: CommandRunner, ProbeRunner {
     // MARK: Probing
 
     package func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
-        order.targets.map { self.look(at: $0) }
+        order.targets.map { self.healthCheck(at: $0) }
     }
 
     package func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
-        nodes.map { self.look(at: $0) }
+        nodes.map { self.healthCheck(at: $0) }
     }
 
-    private func look(at node: NodeName) -> ProbeReport {
+    private func healthCheck(at node: NodeName) -> ProbeReport {
         let (isUp, problem) = self.state.withLock { ($0.isUp[node] ?? false, $0.problem) }
         return ProbeReport(
             target: node,

@@ -44,7 +44,7 @@ package final class FakeService: RequestRunner {
                 return before
             }
             var endings = state.endings[act.summary] ?? []
-            let ending = endings.isEmpty ? .exited(status: act.doneStatus) : endings.removeFirst()
+            let ending = endings.isEmpty ? .exited(status: act.successStatus) : endings.removeFirst()
             state.endings[act.summary] = endings
             if case .notSent = ending {
                 return CommandReport(ending)

@@ -35,9 +35,9 @@ package final class MailSink {
         package var key: String
 
         /// Creates a self-signed certificate for `localhost` and 127.0.0.1.
-        package init(in folder: String) throws {
-            self.certificate = "\(folder)/certificate.pem"
-            self.key = "\(folder)/key.pem"
+        package init(in directory: String) throws {
+            self.certificate = "\(directory)/certificate.pem"
+            self.key = "\(directory)/key.pem"
             let status = try runProgram(
                 "/usr/bin/openssl",
                 [

@@ -10,11 +10,11 @@ package final class RawClient: Sendable {
 
     private let descriptor: Int32
     /// The timeout in seconds, far above what any test needs.
-    private static let patience = 60
+    private static let timeLimit = 60
 
     package init(port: Int) throws {
         self.descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-        var wait = timeval(tv_sec: Self.patience, tv_usec: 0)
+        var wait = timeval(tv_sec: Self.timeLimit, tv_usec: 0)
         setsockopt(self.descriptor, SOL_SOCKET, SO_RCVTIMEO, &wait, socklen_t(MemoryLayout<timeval>.size))
         setsockopt(self.descriptor, SOL_SOCKET, SO_SNDTIMEO, &wait, socklen_t(MemoryLayout<timeval>.size))
         var name = sockaddr_in()

@@ -20,7 +20,7 @@ package struct HostInspection: Hashable, Sendable {
     package var script: RemoteScript {
         var program = ShellProgram()
         program.set("h_nonce", self.nonce)
-        program.set("h_folder", self.store.folder)
+        program.set("h_folder", self.store.directory)
         program.set("h_login", self.store.access == .loginShell ? "1" : "")
         program.append(.framing)
         program.append(.processes)
@@ -48,7 +48,7 @@ package struct HostInspection: Hashable, Sendable {
                 if case .refused(let refusal) = AnswerLine(words: words, line: String(line)).answer {
                     portrait.refusal = refusal
                 }
-            case "folder": portrait.folder = rest
+            case "folder": portrait.directory = rest
             case "nearest": portrait.nearest = rest
             case "writable": portrait.isWritable = rest == "yes"
             case "unreadable": portrait.unreadableDirectory = rest
@@ -73,7 +73,7 @@ package struct HostReport: Hashable, Sendable {
     package var secondsSinceEpoch: Int64?
     /// The reason that it would refuse every command.
     package var refusal: ReceiptRefusal?
-    package var folder = ""
+    package var directory = ""
     /// The receipt directory if it exists, or else its nearest existing ancestor.
     package var nearest = ""
     package var isWritable = false

@@ -23,13 +23,13 @@ package struct ReceiptAnswerParser: Sendable {
     }
 
     /// The maximum line length after a marker, with ample room for a login shell's path or a system error message.
-    private static let longestLine = 8_192
-    private static let chatterLimit = 1_024
+    private static let maxLineLength = 8_192
+    private static let loginOutputLimit = 1_024
 
     private let mark: [UInt8]
     private let outputLimit: Int
     private var pending: [UInt8] = []
-    private var chatter: [UInt8] = []
+    private var loginOutput: [UInt8] = []
     private var current: Stream?
     private var sawHello = false
     private var answer: ReceiptAnswer?
@@ -64,7 +64,7 @@ package struct ReceiptAnswerParser: Sendable {
             guard let end = self.pending[line...].firstIndex(of: UInt8(ascii: "\n")) else {
                 self.deliver(self.pending[start..<found], to: &events)
                 self.pending.removeFirst(found)
-                if self.pending.count > self.mark.count + Self.longestLine {
+                if self.pending.count > self.mark.count + Self.maxLineLength {
                     self.answer = .doubt(.unreadable("a line is too long"))
                 }
                 return events
@@ -107,7 +107,7 @@ package struct ReceiptAnswerParser: Sendable {
         }
         self.keepChatter(self.pending[...])
         self.pending = []
-        let text = String(decoding: self.chatter, as: UTF8.self).trimmingBlanks()
+        let text = String(decoding: self.loginOutput, as: UTF8.self).trimmingBlanks()
         guard let exitStatus else {
             return .doubt(.unreadable("the connection closed before the host responded"))
         }
@@ -149,7 +149,7 @@ package struct ReceiptAnswerParser: Sendable {
         guard !self.sawHello else {
             return
         }
-        self.chatter += bytes.prefix(Self.chatterLimit - self.chatter.count)
+        self.loginOutput += bytes.prefix(Self.loginOutputLimit - self.loginOutput.count)
     }
 
     private mutating func obey(_ line: String, _ events: inout [Event]) {

@@ -11,13 +11,13 @@ package struct ReceiptStore: Hashable, Sendable {
         case direct
     }
 
-    package static let defaultFolder = ".selfheal/effects"
+    package static let defaultDirectory = ".selfheal/effects"
 
     /// An absolute path, or a path relative to the home directory of the user who owns the receipts.
     ///
     /// Terms are kept here, so engines with independent terms must not share a directory. It must be on a local disk: a
     /// shared mount answers *in doubt* on every host except the one that wrote the receipt.
-    package let folder: String
+    package let directory: String
     package let access: Access
     /// The words before `sh`, such as `sudo -n -H -u kafka --`.
     ///
@@ -25,25 +25,25 @@ package struct ReceiptStore: Hashable, Sendable {
     package let become: [String]
 
     package init(
-        folder: String = Self.defaultFolder,
+        directory: String = Self.defaultDirectory,
         access: Access = .loginShell,
         become: [String] = []
     ) throws(ReceiptError) {
-        let parts = folder.split(separator: "/", omittingEmptySubsequences: true)
-        guard !parts.isEmpty, !parts.contains(".."), !folder.hasPrefix("-"), !folder.hasPrefix("~"),
-            folder.utf8.count <= 1_024
+        let parts = directory.split(separator: "/", omittingEmptySubsequences: true)
+        guard !parts.isEmpty, !parts.contains(".."), !directory.hasPrefix("-"), !directory.hasPrefix("~"),
+            directory.utf8.count <= 1_024
         else {
             throw ReceiptError(
                 code: .malformedName,
                 message:
-                    "'\(folder)' is not a valid receipt directory; use an absolute path, or one below the "
+                    "'\(directory)' is not a valid receipt directory; use an absolute path, or one below the "
                     + "home directory"
             )
         }
-        guard !folder.utf8.contains(0), !become.contains(where: { $0.utf8.contains(0) }) else {
+        guard !directory.utf8.contains(0), !become.contains(where: { $0.utf8.contains(0) }) else {
             throw ReceiptError(code: .containsNUL, message: "the receipt directory or its 'become' contains a NUL byte")
         }
-        self.folder = folder
+        self.directory = directory
         self.access = access
         self.become = become
     }

@@ -17,11 +17,11 @@ package struct ReceiptWrapper: Hashable, Sendable {
     /// The time after the budget and grace period that the host needs to confirm KILL and record the result.
     package static let confirmation = Duration.seconds(10)
     /// The minimum time that a receipt is kept.
-    package static let keptFor = Duration.seconds(7 * 86_400)
+    package static let minRetention = Duration.seconds(7 * 86_400)
     /// The age from which a missing receipt no longer proves that a command never ran.
     ///
-    /// It is one day less than ``keptFor``, to allow for clock skew between the engine and the host.
-    package static let provesFor = Duration.seconds(6 * 86_400)
+    /// It is one day less than ``minRetention``, to allow for clock skew between the engine and the host.
+    package static let proofLifetime = Duration.seconds(6 * 86_400)
     /// The maximum number of receipts that one sweep removes.
     package static let sweepBatch = 500
     /// The maximum number of runs in one sweep.
@@ -101,7 +101,7 @@ package struct ReceiptWrapper: Hashable, Sendable {
 
     /// Queries the state of an effect without waiting.
     ///
-    /// `begunAgo` is the effect's age by the engine's clock, or `nil` if that is unknown. After ``provesFor``, a
+    /// `begunAgo` is the effect's age by the engine's clock, or `nil` if that is unknown. After ``proofLifetime``, a
     /// missing receipt may have been swept or removed manually, and is in doubt. `sealing` makes a "never" answer
     /// permanent, by refusing any start that is still in flight.
     package func ask(
@@ -128,14 +128,14 @@ package struct ReceiptWrapper: Hashable, Sendable {
     /// Answers *running* if the wait times out.
     package func attach(
         _ id: ReceiptID,
-        patience: Duration,
+        timeLimit: Duration,
         after received: ReceiptOutputOffsets = ReceiptOutputOffsets(),
         outputLimit: Int = 65_536,
         forgetting: Bool = false
     ) -> RemoteScript {
         var program = self.program(lack: "doubt")
         program.set("h_effect", id.text)
-        program.set("h_patience", patience.centiseconds)
+        program.set("h_patience", timeLimit.centiseconds)
         program.setOutput(limit: outputLimit, forgetting: forgetting, after: received)
         program.append(.taking)
         program.append(.receipt)
@@ -184,7 +184,7 @@ package struct ReceiptWrapper: Hashable, Sendable {
     /// Removes these runs' receipts whose commands ended long enough ago.
     ///
     /// Name only runs that have ended and will never query their receipts again. A receipt is kept while its command
-    /// runs, and while it is younger than ``keptFor`` on the host's clock. A receipt that is damaged or predates the
+    /// runs, and while it is younger than ``minRetention`` on the host's clock. A receipt that is damaged or predates the
     /// last boot has no age on that clock, so the engine's word is trusted.
     ///
     /// The run names are kept. Afterwards no command of these runs can start, and their missing receipts are in doubt.
@@ -198,20 +198,20 @@ package struct ReceiptWrapper: Hashable, Sendable {
 
     private func sweeping() -> ShellProgram {
         var program = self.program(lack: "doubt")
-        program.set("h_oldest", Self.keptFor.centiseconds)
+        program.set("h_oldest", Self.minRetention.centiseconds)
         program.append(.receipt)
         program.append(.sweep)
         return program
     }
 
     private static func isAged(_ begunAgo: Duration?) -> Bool {
-        begunAgo.map { $0 < .zero || $0 >= Self.provesFor } ?? true
+        begunAgo.map { $0 < .zero || $0 >= Self.proofLifetime } ?? true
     }
 
     private func program(lack: String) -> ShellProgram {
         var program = ShellProgram()
         program.set("h_nonce", self.nonce)
-        program.set("h_folder", self.store.folder)
+        program.set("h_folder", self.store.directory)
         program.set("h_login", self.store.access == .loginShell ? "1" : "")
         program.set("h_create", "")
         program.set("h_lack", lack)

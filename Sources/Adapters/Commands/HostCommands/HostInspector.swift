@@ -11,7 +11,7 @@ import SystemIO
 /// Inspects the hosts of an inventory concurrently, with a timeout for each.
 package struct HostInspector: Sendable {
     /// The concurrency, which both a shared `sshd` and our descriptor limit handle easily.
-    private static let atOnce = 64
+    private static let concurrency = 64
     /// The timeout for one host, including name resolution and connecting.
     private static let each = Milliseconds.seconds(15)
     private static let connecting = Duration.seconds(7)
@@ -36,7 +36,7 @@ package struct HostInspector: Sendable {
         return await withTaskGroup(of: (Int, HostFacts).self) { group in
             var facts: [HostFacts?] = nodes.map { _ in nil }
             for (index, node) in nodes.enumerated() {
-                if index >= Self.atOnce, let (done, fact) = await group.next() {
+                if index >= Self.concurrency, let (done, fact) = await group.next() {
                     facts[done] = fact
                 }
                 group.addTask { (index, await self.visit(node, family: family, since: start)) }
@@ -90,15 +90,15 @@ package struct HostInspector: Sendable {
         do throws(SSHHosts.Problem) {
             host = try SSHHosts().host(of: node)
         } catch {
-            return .stopped(at: .name, passed: [], says: error.message)
+            return .stopped(at: .name, passed: [], detail: error.message)
         }
         let place: ReceiptCommandRunner.Place
         do {
             place = try ReceiptCommandRunner.Place(of: node, family: family, through: self.client)
         } catch {
-            return .stopped(at: .receipts, passed: [], says: error.message)
+            return .stopped(at: .receipts, passed: [], detail: error.message)
         }
-        let directories = [node.dataFolder, node.logFolder].compactMap { $0 }.flatMap { [$0, "\($0)/version-2"] }
+        let directories = [node.dataDir, node.logDir].compactMap { $0 }.flatMap { [$0, "\($0)/version-2"] }
         let question = HostInspection(
             store: place.store,
             nonce: Nonce.fresh(),
@@ -120,7 +120,7 @@ package struct HostInspector: Sendable {
             return .stopped(
                 at: error.code.check,
                 passed: error.code.passed(throughJump: !host.jumps.isEmpty),
-                says: error.message
+                detail: error.message
             )
         }
     }
@@ -139,20 +139,20 @@ package struct HostInspector: Sendable {
                 output: result.standardOutput,
                 errors: result.standardError
             )
-            let says = failure.refusalToBecome(at: place) ?? failure.description
-            return .stopped(at: .shell, passed: HostCheck.shell.earlier, says: says)
+            let detail = failure.refusalToBecome(at: place) ?? failure.description
+            return .stopped(at: .shell, passed: HostCheck.shell.earlier, detail: detail)
         }
         // The host read its clock between these two times, and reports whole seconds.
         let middle = Double(before.milliseconds + after.milliseconds) / 2_000
         var answer = HostAnswer(
             shell: portrait.shell,
             refusal: portrait.refusal.map { HostRefusal($0.check, $0.description) },
-            folder: portrait.folder,
+            directory: portrait.directory,
             nearest: portrait.nearest,
             isWritable: portrait.isWritable,
             freeKibibytes: portrait.freeKibibytes,
             secondsAhead: portrait.secondsSinceEpoch.map { Double($0) + 0.5 - middle },
-            secondsUnsure: 0.5 + Double(after.elapsed(since: before).count) / 2_000,
+            secondsUncertainty: 0.5 + Double(after.elapsed(since: before).count) / 2_000,
             took: after.elapsed(since: before)
         )
         answer.user = user

@@ -15,19 +15,19 @@ package protocol IncarnationMemory: Sendable {
     /// Persists an incarnation, and returns when it is durable.
     func remember(_ incarnation: String, at place: String) async throws
     /// Whether the incarnation was read for this run just now, so that it need not be checked again.
-    func justFound(at place: String) -> Bool
+    func wasJustRead(at place: String) -> Bool
 }
 
 extension IncarnationMemory {
-    package func justFound(at place: String) -> Bool {
+    package func wasJustRead(at place: String) -> Bool {
         false
     }
 }
 
 extension LocalSupervisor {
     /// The place and incarnation of this machine's receipts, or `nil` if no engine of this term has used them.
-    package func pin(ofReceiptsIn folder: String, term: Term) -> (place: String, text: String)? {
-        let receipts = LocalReceiptStore(folder: folder, term: Int64(clamping: term.number))
+    package func pin(ofReceiptsIn directory: String, term: Term) -> (place: String, text: String)? {
+        let receipts = LocalReceiptStore(directory: directory, term: Int64(clamping: term.number))
         let known = self.spares.incarnation(of: receipts) ?? (receipts.isOurs ? receipts.incarnation : nil)
         return known.map { (ReceiptCommandRunner.Place.thisMachine, ReceiptPin($0, boot: ThisMachine.boot).text) }
     }

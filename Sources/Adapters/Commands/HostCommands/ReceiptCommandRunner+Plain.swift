@@ -26,7 +26,7 @@ extension ReceiptCommandRunner {
         program.workingDirectory = act.setting.directory
         program.standardInput = act.setting.input.map { Array($0.value.utf8) }
         program.grace = Self.grace
-        let slack = Self.grace + ReceiptWrapper.confirmation + self.patience.slack
+        let slack = Self.grace + ReceiptWrapper.confirmation + self.timeLimit.slack
         return CommandReport(await place.run(program, slack: slack, outputLimit: Self.share(of: act)))
     }
 
@@ -59,7 +59,7 @@ extension ReceiptCommandRunner {
     }
 
     private static func mayRunWithoutReceipt(_ act: Action) -> Bool {
-        act.repeating == .safe || !act.effectClass.changesTheWorld
+        act.repeating == .safe || !act.effectClass.isMutating
     }
 
     /// Part of stored setting keys, so it must keep its wording.

@@ -30,23 +30,23 @@ extension ReceiptCommandRunner {
     /// The minimum interval between sweeps of a place.
     package static let sweepPause = Milliseconds(86_400_000)
     /// The number of places that are swept concurrently.
-    private static let sweepLanes = 16
+    private static let sweepConcurrency = 16
     /// How many batches one sweep of a place may take; the next run that ends continues it.
     private static let sweepRounds = 256
     /// The timeout for one exchange with a host.
-    private static let sweepPatience = Duration.seconds(10)
+    private static let sweepTimeout = Duration.seconds(10)
 
     /// Sweeps the places that this run has used, within a time limit.
     ///
     /// - Returns: The number of receipts removed.
     @discardableResult
-    package func sweep(by book: any SweepRecords, within patience: Duration) async -> Int {
+    package func sweep(by book: any SweepRecords, within timeLimit: Duration) async -> Int {
         await withTaskGroup(of: Int?.self) { group in
             group.addTask {
                 await self.sweepAll(book)
             }
             group.addTask {
-                try? await Task.sleep(for: patience, clock: .continuous)
+                try? await Task.sleep(for: timeLimit, clock: .continuous)
                 return nil
             }
             defer { group.cancelAll() }
@@ -58,7 +58,7 @@ extension ReceiptCommandRunner {
         await withTaskGroup(of: Int.self) { group in
             var removed = 0
             for (number, opened) in self.openedPlaces.enumerated() {
-                if number >= Self.sweepLanes {
+                if number >= Self.sweepConcurrency {
                     removed += await group.next() ?? 0
                 }
                 group.addTask {
@@ -82,7 +82,7 @@ extension ReceiptCommandRunner {
         guard now < last || now.elapsed(since: last) >= Self.sweepPause else {
             return 0
         }
-        let before = Instant(milliseconds: now.milliseconds - Milliseconds(ReceiptWrapper.keptFor).count)
+        let before = Instant(milliseconds: now.milliseconds - Milliseconds(ReceiptWrapper.minRetention).count)
         var removed = 0
         // Count the runs that the host keeps listing, so that they do not hide later ones.
         var staying = 0
@@ -114,7 +114,7 @@ extension ReceiptCommandRunner {
     }
 
     private func answer(_ script: RemoteScript, _ wrapper: ReceiptWrapper, at place: Place) async -> ReceiptAnswer? {
-        let spoken = await self.speak(script, wrapper, at: place, timeout: Self.sweepPatience)
+        let spoken = await self.speak(script, wrapper, at: place, timeout: Self.sweepTimeout)
         if case .report(let report) = spoken {
             return report.answer
         }

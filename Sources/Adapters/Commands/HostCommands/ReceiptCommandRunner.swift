@@ -42,10 +42,10 @@ package final class ReceiptCommandRunner: CommandRunner {
     private let client: SSHClient
     let term: Term
     private let family: String
-    private let localFolder: String
+    private let localDirectory: String
     private let supervisor: LocalSupervisor
     let memory: any IncarnationMemory
-    let patience: RetrySettings
+    let timeLimit: RetrySettings
     let now: @Sendable () -> Instant
     private let objection: @Sendable (Action) -> String?
     let state = Mutex(State())
@@ -53,28 +53,28 @@ package final class ReceiptCommandRunner: CommandRunner {
     /// Creates a runner.
     ///
     /// `family` names this store's sequence of terms on every host, which is independent of other stores' terms.
-    /// `localFolder` holds the receipts of local commands, which `supervisor` starts. `memory` records each host's
+    /// `localDirectory` holds the receipts of local commands, which `supervisor` starts. `memory` records each host's
     /// receipt store and must outlive the engine. `now` is the clock of the run's events. `objection` is called after
     /// connecting, which can take seconds, and must not block.
     package init(
         client: SSHClient,
         term: Term,
         family: String,
-        localFolder: String,
+        localDirectory: String,
         supervisor: LocalSupervisor = LocalSupervisor(),
         memory: any IncarnationMemory,
         now: @escaping @Sendable () -> Instant = { SystemWallClock().now },
-        patience: RetrySettings = RetrySettings(),
+        timeLimit: RetrySettings = RetrySettings(),
         objection: @escaping @Sendable (Action) -> String? = { _ in nil }
     ) {
         self.objection = objection
         self.now = now
-        self.patience = patience
+        self.timeLimit = timeLimit
         self.family = family
         self.memory = memory
         self.client = client
         self.term = term
-        self.localFolder = localFolder
+        self.localDirectory = localDirectory
         self.supervisor = supervisor
     }
 
@@ -86,7 +86,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
         let wasStopped = self.register(act, on: node)
-        defer { self.forget(act.effect) }
+        defer { self.discard(act.effect) }
         guard !wasStopped else {
             return CommandReport(.notSent(reason: "it was stopped before it was sent"))
         }
@@ -112,8 +112,8 @@ package final class ReceiptCommandRunner: CommandRunner {
         } onCancel: {
             task.cancel()
         }
-        if case .inDoubt = report.ending, let told = self.state.withLock({ $0.flights[act.effect]?.stopAnswer }) {
-            return told
+        if case .inDoubt = report.ending, let stopReport = self.state.withLock({ $0.flights[act.effect]?.stopAnswer }) {
+            return stopReport
         }
         return report
     }
@@ -157,7 +157,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     /// Returns the place as configured for starting this action.
     func place(_ place: Place, for act: Action) -> Place {
         var place = place
-        place.transport = place.transport.heeding { [objection = self.objection] in objection(act) }
+        place.transport = place.transport.checking { [objection = self.objection] in objection(act) }
         return place
     }
 
@@ -170,7 +170,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     ) async throws -> Spoken {
         if let receipts = place.receipts, let known {
             try command.check()
-            if let report = await receipts.run(command, in: known, self.patience, onOutput: onOutput) {
+            if let report = await receipts.run(command, in: known, self.timeLimit, onOutput: onOutput) {
                 return .report(report)
             }
         }
@@ -179,7 +179,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             try wrapper.start(command),
             wrapper,
             at: place,
-            timeout: command.answersWithin + self.patience.slack,
+            timeout: command.answersWithin + self.timeLimit.slack,
             keeping: command.outputLimit
         ) { event in
             switch event {
@@ -192,7 +192,7 @@ package final class ReceiptCommandRunner: CommandRunner {
 
     package func inquire(_ act: Action, on node: Node?) async -> CommandReport {
         let wasStopped = self.register(act, on: node)
-        defer { self.forget(act.effect) }
+        defer { self.discard(act.effect) }
         let noReceipt = CommandReport(
             .inDoubt(reason: "the engine stopped while the command was running, and the command leaves no receipt")
         )
@@ -235,7 +235,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         let answer = await self.stopGuarded(flight.act, on: flight.node)
         let end = ContinuousClock.now + Self.echo
         var pause = Backoff(longest: .milliseconds(250))
-        while self.isUnderWay(effect), case .some = answer, ContinuousClock.now < end, await pause.rest() {}
+        while self.isInFlight(effect), case .some = answer, ContinuousClock.now < end, await pause.rest() {}
         let task = self.state.withLock { state in
             if let answer {
                 state.flights[effect]?.stopAnswer = answer
@@ -249,11 +249,11 @@ package final class ReceiptCommandRunner: CommandRunner {
     ///
     /// - Returns: The resulting report, or `nil` if the command ended meanwhile.
     private func stopGuarded(_ act: Action, on node: Node?) async -> CommandReport? {
-        let end = ContinuousClock.now + self.patience.stop
+        let end = ContinuousClock.now + self.timeLimit.stop
         var pause = Backoff(longest: .seconds(5))
         var last = "the host did not respond"
         repeat {
-            switch await self.tellToStop(act, on: node, until: end) {
+            switch await self.requestStop(act, on: node, until: end) {
             case .report(let report):
                 switch report.answer {
                 case .doubt(.unreadable(let why)): last = why
@@ -268,11 +268,11 @@ package final class ReceiptCommandRunner: CommandRunner {
             guard await pause.rest() else {
                 break
             }
-        } while self.isUnderWay(act.effect) && ContinuousClock.now < end
-        return self.isUnderWay(act.effect) ? .inDoubtAfterStop(last) : nil
+        } while self.isInFlight(act.effect) && ContinuousClock.now < end
+        return self.isInFlight(act.effect) ? .inDoubtAfterStop(last) : nil
     }
 
-    private func tellToStop(_ act: Action, on node: Node?, until end: ContinuousClock.Instant) async -> Spoken {
+    private func requestStop(_ act: Action, on node: Node?, until end: ContinuousClock.Instant) async -> Spoken {
         do {
             let place = try self.place(of: node)
             let pin = try await self.pin(at: place)
@@ -305,7 +305,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
     }
 
-    private func isUnderWay(_ effect: EffectID) -> Bool {
+    private func isInFlight(_ effect: EffectID) -> Bool {
         self.state.withLock { $0.flights[effect] != nil }
     }
 
@@ -313,7 +313,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         self.state.withLock { $0.stoppedEarly.contains(effect) }
     }
 
-    private func forget(_ effect: EffectID) {
+    private func discard(_ effect: EffectID) {
         self.state.withLock { state in
             state.flights[effect] = nil
             state.stoppedEarly.remove(effect)
@@ -330,7 +330,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         let clock = ContinuousClock()
         var pause = Backoff(longest: .seconds(4))
         var isRunning = false
-        let end = clock.now + act.timeout.duration + Self.grace + ReceiptWrapper.confirmation + self.patience.slack
+        let end = clock.now + act.timeout.duration + Self.grace + ReceiptWrapper.confirmation + self.timeLimit.slack
         var last = "the host did not respond"
         var asksFirst = true
         while clock.now < end, !Task.isCancelled {
@@ -371,11 +371,11 @@ package final class ReceiptCommandRunner: CommandRunner {
             let pin = try await self.pin(at: place)
             let wrapper = try self.wrapper(at: place, incarnation: pin?.incarnation)
             let id = try ReceiptID(act.effect.text)
-            let patience = min(until, .seconds(30))
+            let timeLimit = min(until, .seconds(30))
             let share = Self.share(of: act)
             let script =
                 attaching
-                ? wrapper.attach(id, patience: patience, outputLimit: share, forgetting: act.holdsSecrets)
+                ? wrapper.attach(id, timeLimit: timeLimit, outputLimit: share, forgetting: act.holdsSecrets)
                 : wrapper.ask(
                     id,
                     begunAgo: self.age(of: act),
@@ -383,7 +383,7 @@ package final class ReceiptCommandRunner: CommandRunner {
                     outputLimit: share,
                     forgetting: act.holdsSecrets
                 )
-            let timeout = patience + self.patience.slack
+            let timeout = timeLimit + self.timeLimit.slack
             return await self.speak(script, wrapper, at: place, timeout: timeout, keeping: share).believed(by: pin)
         } catch {
             return .notSent("\(error)")
@@ -393,7 +393,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     /// Returns an upper bound on the action's age, or `nil` if the clock has since been set back.
     private func age(of act: Action) -> Duration? {
         let now = self.now()
-        return now < act.askedAt ? nil : now.elapsed(since: act.askedAt).duration
+        return now < act.requestedAt ? nil : now.elapsed(since: act.requestedAt).duration
     }
 
     // MARK: Transport
@@ -480,7 +480,7 @@ package final class ReceiptCommandRunner: CommandRunner {
 
     private func makePlace(of node: Node?) throws(PlaceError) -> Place {
         guard let node else {
-            return try Place(onThisMachine: self.localFolder, self.term, self.supervisor)
+            return try Place(onThisMachine: self.localDirectory, self.term, self.supervisor)
         }
         return try Place(of: node, family: self.family, through: self.client)
     }

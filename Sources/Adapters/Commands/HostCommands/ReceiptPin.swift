@@ -59,7 +59,7 @@ extension ReceiptCommandRunner {
             return known.incarnation
         }
         var pinned = try await self.pin(at: place)
-        let isKnown = self.memory.justFound(at: place.name)
+        let isKnown = self.memory.wasJustRead(at: place.name)
         let found = isKnown ? pinned?.incarnation : try await self.findIncarnation(at: place)
         if let pinned, pinned.incarnation != found {
             throw PlaceError(
@@ -87,7 +87,7 @@ extension ReceiptCommandRunner {
             return known
         }
         let wrapper = try self.wrapper(at: place, incarnation: nil)
-        switch await self.speak(wrapper.open(), wrapper, at: place, timeout: self.patience.slack) {
+        switch await self.speak(wrapper.open(), wrapper, at: place, timeout: self.timeLimit.slack) {
         case .report(let report):
             switch report.answer {
             case .refused(let refusal): throw PlaceError(message: "\(place.name): \(refusal)", refusal: refusal)
@@ -100,15 +100,15 @@ extension ReceiptCommandRunner {
 
     /// Creates the local receipt store if needed, and records our term in it.
     package static func prepareReceipts(
-        in folder: String,
+        in directory: String,
         term: Term,
         supervisor: LocalSupervisor
     ) async {
-        guard let place = try? Place(onThisMachine: folder, term, supervisor), let receipts = place.receipts else {
+        guard let place = try? Place(onThisMachine: directory, term, supervisor), let receipts = place.receipts else {
             return
         }
         if !receipts.store.isOurs || receipts.store.incarnation == nil,
-            let store = try? ReceiptStore(folder: folder, access: .direct),
+            let store = try? ReceiptStore(directory: directory, access: .direct),
             let wrapper = try? ReceiptWrapper(
                 store: store,
                 term: term.number,

@@ -67,7 +67,7 @@ extension CommandReport {
                 }
             case .never: .notSent(reason: "it never started, and can no longer start")
             case .refused(let refusal): .notSent(reason: "\(refusal)")
-            case .doubt(let doubt): .inDoubt(reason: "\(doubt)", mayStillRun: doubt.leavesItRunning)
+            case .doubt(let doubt): .inDoubt(reason: "\(doubt)", mayStillRun: doubt.mayStillBeRunning)
             case .running: .inDoubt(reason: "it is still running")
             case .opened, .swept, .stored: .inDoubt(reason: "the host sent an unexpected response")
             }
@@ -94,7 +94,7 @@ extension CommandReport.Ending {
 
 extension ReceiptDoubt {
     /// Whether the command may still be running, or may yet begin.
-    var leavesItRunning: Bool {
+    var mayStillBeRunning: Bool {
         switch self {
         // A reboot ends all processes, and an unrecorded end means that none is left.
         case .restarted, .endNotRecorded: false

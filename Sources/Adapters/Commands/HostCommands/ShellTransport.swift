@@ -22,12 +22,12 @@ protocol ShellTransport: Sendable {
     /// Whether the transport itself kills the program's session when the timeout passes.
     var killsOnTimeout: Bool { get }
     /// Returns a transport that checks `objection` after connecting, and sends nothing if there is one.
-    func heeding(_ objection: @escaping @Sendable () -> String?) -> Self
+    func checking(_ objection: @escaping @Sendable () -> String?) -> Self
 }
 
 extension ShellTransport {
     /// A transport without a connection phase needs no second check.
-    func heeding(_ objection: @escaping @Sendable () -> String?) -> Self { self }
+    func checking(_ objection: @escaping @Sendable () -> String?) -> Self { self }
 }
 
 enum ShellResult: Hashable, Sendable {
@@ -53,7 +53,7 @@ struct SSHTransport: ShellTransport {
     let host: SSHHost
     var objection: (@Sendable () -> String?)?
 
-    func heeding(_ objection: @escaping @Sendable () -> String?) -> Self {
+    func checking(_ objection: @escaping @Sendable () -> String?) -> Self {
         Self(client: self.client, host: self.host, objection: objection)
     }
 

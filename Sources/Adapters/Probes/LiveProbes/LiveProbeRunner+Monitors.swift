@@ -15,11 +15,11 @@ extension LiveProbeRunner {
             }
             let monitors = node.allMonitors
             guard monitors.count > 1 else {
-                return await self.look(at: node, by: monitors[0], in: inventory, within: nil)
+                return await self.healthCheck(at: node, by: monitors[0], in: inventory, within: nil)
             }
             let words = await withTaskGroup(of: (Int, [String: Fact]).self) { group in
                 for (index, monitor) in monitors.enumerated() {
-                    group.addTask { (index, await self.look(at: node, by: monitor, in: inventory, within: nil)) }
+                    group.addTask { (index, await self.healthCheck(at: node, by: monitor, in: inventory, within: nil)) }
                 }
                 return await group.reduce(into: [[String: Fact]](repeating: [:], count: monitors.count)) {
                     $0[$1.0] = $1.1
@@ -29,7 +29,7 @@ extension LiveProbeRunner {
         }
     }
 
-    package func look(
+    package func healthCheck(
         at target: NodeName,
         by name: String,
         in inventory: Inventory,
@@ -38,11 +38,11 @@ extension LiveProbeRunner {
         guard let node = inventory[target], let monitor = node.allMonitors.first(where: { $0.name == name }) else {
             return ProbeReport(target: target, facts: ["problem": .string("\(target) no longer has this monitor")])
         }
-        let facts = await self.look(at: node, by: monitor, in: inventory, within: time)
+        let facts = await self.healthCheck(at: node, by: monitor, in: inventory, within: time)
         return ProbeReport(target: target, facts: facts)
     }
 
-    private func look(
+    private func healthCheck(
         at node: Node,
         by monitor: NodeMonitor,
         in inventory: Inventory,
@@ -65,6 +65,6 @@ extension LiveProbeRunner {
                 )
             }
         let judged = self.judge(facts, by: monitor, about: node, asking: question)
-        return await self.seenByOthers(judged, of: node, asking: question, in: inventory, timeout)
+        return await self.addingVantageResults(judged, of: node, asking: question, in: inventory, timeout)
     }
 }

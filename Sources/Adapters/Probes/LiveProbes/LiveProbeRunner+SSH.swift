@@ -40,10 +40,10 @@ extension LiveProbeRunner {
     }
 
     func readDisk(of node: Node, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
-        guard let data = node.dataFolder else {
+        guard let data = node.dataDir else {
             return .unknown("\(node.name) has no data_dir in the configuration")
         }
-        let arguments = DiskStateScript.arguments(dataDirectory: data, logDirectory: node.logFolder)
+        let arguments = DiskStateScript.arguments(dataDirectory: data, logDirectory: node.logDir)
         let command = ReceiptCommand.script(DiskStateScript.text, arguments: arguments.map { ShellWord($0) })
         do {
             let output = try await self.ssh.run(

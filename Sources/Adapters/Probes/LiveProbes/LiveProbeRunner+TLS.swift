@@ -41,7 +41,7 @@ extension LiveProbeRunner {
         )
         let start = ContinuousClock.now
         do throws(TransferError) {
-            var facts = Self.facts(try await transfer.shakeHands(handshake), now: SystemWallClock().now)
+            var facts = Self.facts(try await transfer.performHandshake(handshake), now: SystemWallClock().now)
             facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
             return facts
         } catch {

@@ -10,7 +10,7 @@ import SSHClient
 /// Probes a silent node from other nodes, to distinguish its failure from our own network problem.
 extension LiveProbeRunner {
     /// The state of a silent node's port as another node sees it.
-    private enum Sight: String {
+    private enum Snapshot: String {
         case open
         case refused
         case silent
@@ -35,7 +35,7 @@ extension LiveProbeRunner {
         """
 
     /// Adds the vantage nodes' results to the facts, if the node was silent and there are any.
-    func seenByOthers(
+    func addingVantageResults(
         _ facts: [String: Fact],
         of node: Node,
         asking question: ProbeRequest.Question,
@@ -57,9 +57,9 @@ extension LiveProbeRunner {
             facts["problem"] = .string("\(problem); it accepts connections but does not respond")
             return facts
         }
-        let sights = await self.ask(vantage.filter { $0 != node.name }, in: inventory, about: node, port, timeout)
-        func names(_ sight: Sight) -> String {
-            sights.filter { $0.sight == sight }.map(\.by.text).joined(separator: ", ")
+        let snapshots = await self.ask(vantage.filter { $0 != node.name }, in: inventory, about: node, port, timeout)
+        func names(_ snapshot: Snapshot) -> String {
+            snapshots.filter { $0.snapshot == snapshot }.map(\.by.text).joined(separator: ", ")
         }
         let verdict: String
         if !names(.open).isEmpty {
@@ -84,10 +84,10 @@ extension LiveProbeRunner {
         about node: Node,
         _ port: UInt16,
         _ timeout: Milliseconds
-    ) async -> [(by: NodeName, sight: Sight)] {
+    ) async -> [(by: NodeName, snapshot: Snapshot)] {
         let seconds = max(1, (timeout.count + 999) / 1_000)
         let words = ["sh", "-c", Self.script, "sh", node.host, "\(port)", "\(seconds)"]
-        return await withTaskGroup(of: (NodeName, Sight?).self) { group in
+        return await withTaskGroup(of: (NodeName, Snapshot?).self) { group in
             for other in others.compactMap({ inventory[$0] }) {
                 group.addTask {
                     // Allow the same time again for reaching the vantage node.
@@ -95,14 +95,14 @@ extension LiveProbeRunner {
                     guard facts["exit_status"] == .int(0), case .string(let word) = facts["stdout"] else {
                         return (other.name, nil)
                     }
-                    return (other.name, Sight(rawValue: word.filter { !$0.isWhitespace }))
+                    return (other.name, Snapshot(rawValue: word.filter { !$0.isWhitespace }))
                 }
             }
-            var sights: [(by: NodeName, sight: Sight)] = []
-            for await (name, sight) in group {
-                if let sight { sights.append((name, sight)) }
+            var snapshots: [(by: NodeName, snapshot: Snapshot)] = []
+            for await (name, snapshot) in group {
+                if let snapshot { snapshots.append((name, snapshot)) }
             }
-            return sights.sorted { $0.by < $1.by }
+            return snapshots.sorted { $0.by < $1.by }
         }
     }
 }

@@ -18,7 +18,7 @@ package import SSHClient
 /// expressions see it as unknown.
 package struct LiveProbeRunner: ProbeRunner {
     /// The maximum number of targets probed concurrently.
-    private static let width = Inventory.lookWidth
+    private static let width = Inventory.probeConcurrency
     /// The lower limit for brokers, whose responses about a large cluster are long.
     private static let brokerWidth = 32
     let prober: SocketProber
@@ -46,7 +46,7 @@ package struct LiveProbeRunner: ProbeRunner {
         transfer: CurlTransfer? = nil,
         trustedAuthorities: String? = nil,
         resolverFile: String = "/etc/resolv.conf",
-        observationTimeout: Milliseconds = Inventory.lookTimeout,
+        observationTimeout: Milliseconds = Inventory.probeTimeout,
         requests: RequestLedger = RequestLedger(),
         secrets: ConfiguredSecrets = ConfiguredSecrets()
     ) {
@@ -69,7 +69,7 @@ package struct LiveProbeRunner: ProbeRunner {
         }
         var width = Self.width
         if case .kafka = order.question { width = Self.brokerWidth }
-        return await self.each(order.targets, atOnce: width) { target in
+        return await self.each(order.targets, concurrency: width) { target in
             guard let node = inventory[target]?.becoming(order.become) else {
                 return ["problem": .string("\(target) is not in the inventory")]
             }
@@ -82,25 +82,27 @@ package struct LiveProbeRunner: ProbeRunner {
 
     func each(
         _ targets: [NodeName],
-        atOnce width: Int = Self.width,
-        _ look: @escaping @Sendable (NodeName) async -> [String: Fact]
+        concurrency width: Int = Self.width,
+        _ healthCheck: @escaping @Sendable (NodeName) async -> [String: Fact]
     ) async -> [ProbeReport] {
         if targets.count == 1 {
-            return [ProbeReport(target: targets[0], facts: await look(targets[0]))]
+            return [ProbeReport(target: targets[0], facts: await healthCheck(targets[0]))]
         }
         return await withTaskGroup(of: (Int, ProbeReport).self) { group in
             var reports = [ProbeReport?](repeating: nil, count: targets.count)
             var next = 0
             while next < min(width, targets.count) {
                 let index = next
-                group.addTask { (index, ProbeReport(target: targets[index], facts: await look(targets[index]))) }
+                group.addTask { (index, ProbeReport(target: targets[index], facts: await healthCheck(targets[index]))) }
                 next += 1
             }
             while let (index, report) = await group.next() {
                 reports[index] = report
                 if next < targets.count {
                     let index = next
-                    group.addTask { (index, ProbeReport(target: targets[index], facts: await look(targets[index]))) }
+                    group.addTask {
+                        (index, ProbeReport(target: targets[index], facts: await healthCheck(targets[index])))
+                    }
                     next += 1
                 }
             }
@@ -222,7 +224,7 @@ package struct LiveProbeRunner: ProbeRunner {
             latency = Milliseconds(ContinuousClock.now - start)
         }
         let others =
-            answers.turnsClientsAway ? ZooKeeperProbe.otherVoters(of: node, in: inventory, timeout: timeout) : []
+            answers.refusesClients ? ZooKeeperProbe.otherVoters(of: node, in: inventory, timeout: timeout) : []
         var facts = await probe.report(from: answers, otherVoters: others, using: self.prober).facts
         facts["latency"] = .span(latency)
         return facts

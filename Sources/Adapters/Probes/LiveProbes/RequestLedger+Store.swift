@@ -10,12 +10,12 @@ extension RequestLedger {
     ///
     /// It is kept in the store's directory if this user owns it. Otherwise it is kept in the temporary directory, because a probe
     /// must not create a store or leave another user's files in it.
-    package convenience init(storeFolder: String) {
+    package convenience init(storeDirectory: String) {
         var status = stat()
-        if stat(storeFolder, &status) == 0, status.st_uid == geteuid() {
-            self.init(directory: "\(storeFolder)/requests")
+        if stat(storeDirectory, &status) == 0, status.st_uid == geteuid() {
+            self.init(directory: "\(storeDirectory)/requests")
         } else {
-            let store = ContentDigest(of: Array(storeFolder.utf8)).short
+            let store = ContentDigest(of: Array(storeDirectory.utf8)).short
             self.init(
                 directory: "\(FileManager.default.temporaryDirectory.path)/selfheal-requests-\(geteuid())-\(store)"
             )

@@ -9,7 +9,7 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
         /// The connection failed; see ``SocketReply/Outcome``.
         case connection(SocketReply.Outcome)
         /// The broker took the request and closed the connection.
-        case hungUp
+        case connectionClosed
         /// The port speaks another protocol, which the text names.
         case notKafka(String)
         /// The response is unexpected or too long.
@@ -19,13 +19,13 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
         /// The two sides have no version of the request in common.
         case noCommonVersion
         /// The broker or cluster id is not the expected one.
-        case stranger(String)
+        case unexpected(String)
         /// TLS failed, or the certificate is for another host.
         case encryption(String)
         /// Authentication failed, or the password cannot safely be sent to this broker.
         case login(String)
         /// The result exceeds the limit for one probe.
-        case tooMuch(String)
+        case tooLarge(String)
         /// The user may not describe all resources of this kind, and Kafka hides the others.
         case forbidden(String)
         /// The request was not sent, because the broker has not answered an earlier one.
@@ -49,15 +49,15 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
         let what =
             switch self.reason {
             case .connection(let outcome): "\(outcome)"
-            case .hungUp:
+            case .connectionClosed:
                 "the broker closed the connection without a response; check that the TLS and SASL settings "
                     + "under 'kafka:' match the listener"
             case .notKafka(let protocolName): "the port speaks \(protocolName), not plain Kafka"
             case .malformed(let reason): "invalid Kafka response: \(reason)"
             case .refused(let code): "\(code)"
             case .noCommonVersion: "the broker supports no version of this request that Selfheal supports"
-            case .stranger(let text), .login(let text), .encryption(let text): text
-            case .tooMuch(let text): text
+            case .unexpected(let text), .login(let text), .encryption(let text): text
+            case .tooLarge(let text): text
             case .forbidden(let resources):
                 "the user may not describe all \(resources), so the counts are unknown; grant it DESCRIBE on all \(resources)"
             case .withheld: "not sent, because the broker has not answered an earlier request of this kind"
@@ -104,7 +104,7 @@ struct KafkaConnection: ~Copyable {
             return try await self.greet(endpoint, startingAt: 3, by: deadline, using: prober, with: access)
         } catch {
             // Some brokers disconnect on an unknown version instead of listing theirs. All brokers support version 0.
-            guard error.reason == .hungUp else { throw error }
+            guard error.reason == .connectionClosed else { throw error }
             return try await self.greet(endpoint, startingAt: 0, by: deadline, using: prober, with: access)
         }
     }
@@ -223,7 +223,7 @@ struct KafkaConnection: ~Copyable {
             return try await self.socket?.exchange(request, receiving: count, timeout: timeout) ?? []
         } catch {
             switch error.outcome {
-            case .endedEarly, .reset: throw self.problem(.hungUp, action)
+            case .endedEarly, .reset: throw self.problem(.connectionClosed, action)
             default: throw self.problem(.connection(error.outcome), action)
             }
         }

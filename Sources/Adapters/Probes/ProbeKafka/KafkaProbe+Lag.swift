@@ -53,7 +53,7 @@ extension KafkaProbe {
         for answer in asked {
             let lag = try answer.get()
             sum &+= lag.messages
-            unclear = max(unclear, lag.mostUnclear)
+            unclear = max(unclear, lag.ambiguousUpperBound)
             if lag.worst.age > worst.age || worst.group.isEmpty { worst = lag.worst }
             if let problem = lag.timeProblem {
                 areTimesKnown = false
@@ -84,7 +84,7 @@ extension KafkaProbe {
         let groups = listed.groups.filter { $0.protocolType == "consumer" || $0.protocolType.isEmpty }
         guard groups.count <= Self.groupLimit else {
             let text = "\(groups.count) groups on one broker; the limit is \(Self.groupLimit)"
-            throw connection.problem(.tooMuch(text), KafkaAPI.listGroups.name)
+            throw connection.problem(.tooLarge(text), KafkaAPI.listGroups.name)
         }
         var commits: Commits = [:]
         var count = 0
@@ -96,7 +96,7 @@ extension KafkaProbe {
             count += fetched.committed.count
             guard count <= Self.partitionLimit else {
                 let text = "more than \(Self.partitionLimit) committed offsets on one broker"
-                throw connection.problem(.tooMuch(text), "offsets of the group '\(group.id)'")
+                throw connection.problem(.tooLarge(text), "offsets of the group '\(group.id)'")
             }
             for (partition, offset) in fetched.committed {
                 commits[partition, default: []].append((group.id, offset))
@@ -166,7 +166,7 @@ extension KafkaProbe {
     ) async throws(KafkaProblem) -> LeaderLag {
         guard let endpoint = self.locate(broker) else {
             let text = "its address '\(broker.host)' with the port \(broker.port) cannot be used"
-            throw KafkaProblem(reason: .stranger(text), peer: "broker \(broker.id)", action: "connect")
+            throw KafkaProblem(reason: .unexpected(text), peer: "broker \(broker.id)", action: "connect")
         }
         // A search by time reads the disk on a request handler thread.
         let result = await self.send(SlowRequest(api: .listOffsets), to: endpoint, by: deadline, using: prober) {
@@ -246,7 +246,7 @@ struct LeaderLag: Sendable {
     }
 
     /// The upper bound on the lag of the partitions whose age is ambiguous.
-    private(set) var mostUnclear: Int64 = 0
+    private(set) var ambiguousUpperBound: Int64 = 0
 
     /// Records the finished searches, and drops those that cannot exceed the worst lag so far.
     private mutating func settle() {
@@ -257,7 +257,7 @@ struct LeaderLag: Sendable {
                 self.searches[partition] = nil
             case .nothingUnread: self.searches[partition] = nil
             case .unclear(let most):
-                self.mostUnclear = max(self.mostUnclear, most)
+                self.ambiguousUpperBound = max(self.ambiguousUpperBound, most)
                 self.searches[partition] = nil
             case nil: break
             }

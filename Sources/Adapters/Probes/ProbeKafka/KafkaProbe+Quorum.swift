@@ -179,7 +179,7 @@ extension KafkaProbe {
             guard !connection.offers(.metadata) else {
                 let text =
                     "this is a broker's listener; give the port of the controller's listener in the configuration"
-                throw connection.problem(.stranger(text), KafkaAPI.describeQuorum.name)
+                throw connection.problem(.unexpected(text), KafkaAPI.describeQuorum.name)
             }
             return .success(try await ControllerView(over: &connection))
         } catch {

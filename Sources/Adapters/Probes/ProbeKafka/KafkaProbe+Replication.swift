@@ -17,16 +17,16 @@ extension KafkaProbe {
 
     func takeReplication(
         _ questions: Set<KafkaProbeSpec>,
-        _ council: MetadataCrossCheck,
+        _ crossCheck: MetadataCrossCheck,
         _ quorum: QuorumState?,
         over connection: inout KafkaConnection,
         into report: inout KafkaReport
     ) async {
-        if let doubt = council.replicationDoubt {
+        if let doubt = crossCheck.replicationDistrust {
             report.problems.append(doubt)
             return
         }
-        let topics = council.view.topics
+        let topics = crossCheck.view.topics
         if let topic = topics.first(where: { $0.error != .none }) {
             report.problems.append("the topic '\(topic.name)' cannot be described: \(topic.error)")
             return
@@ -37,8 +37,8 @@ extension KafkaProbe {
         }
         let offersMoves = questions.contains(.replication) && connection.offers(.listPartitionReassignments)
         let hasZooKeeperQuorum = quorum == nil && (offersMoves || !wanted.isEmpty) ? await self.zooKeeperQuorum() : nil
-        async let settings = self.minimums(of: wanted, council, quorum, hasZooKeeperQuorum)
-        async let asked = offersMoves ? self.moves(council, quorum, hasZooKeeperQuorum) : nil
+        async let settings = self.minimums(of: wanted, crossCheck, quorum, hasZooKeeperQuorum)
+        async let asked = offersMoves ? self.moves(crossCheck, quorum, hasZooKeeperQuorum) : nil
         if let problem = await self.missingTopicRights(over: &connection) {
             report.note(problem)
             return
@@ -76,11 +76,11 @@ extension KafkaProbe {
     ///
     /// In ZooKeeper mode only the controller knows; a KRaft broker forwards the request to the leader.
     private func moves(
-        _ council: MetadataCrossCheck,
+        _ crossCheck: MetadataCrossCheck,
         _ quorum: QuorumState?,
         _ hasZooKeeperQuorum: Bool?
     ) async -> Result<[TopicPartition: Int32], KafkaProblem>? {
-        var request = SlowRequest(api: .listPartitionReassignments, viewDigest: council.view.digest)
+        var request = SlowRequest(api: .listPartitionReassignments, viewDigest: crossCheck.view.digest)
         var endpoint = self.endpoint
         switch quorum {
         case .led: request.isQuorumUp = true
@@ -90,12 +90,14 @@ extension KafkaProbe {
         case nil:
             request.waitsForZooKeeper = true
             request.isQuorumUp = hasZooKeeperQuorum == true
-            if council.view.controller != council.own {
-                guard let other = council.view.broker(council.view.controller).flatMap(self.locate) else { return nil }
+            if crossCheck.view.controller != crossCheck.own {
+                guard let other = crossCheck.view.broker(crossCheck.view.controller).flatMap(self.locate) else {
+                    return nil
+                }
                 endpoint = other
             }
         }
-        return await self.send(request, to: endpoint, by: council.deadline, using: council.prober) {
+        return await self.send(request, to: endpoint, by: crossCheck.deadline, using: crossCheck.prober) {
             connection throws(KafkaProblem) in
             let reply = try await connection.ask(ListReassignmentsRequest())
             guard reply.error == .none else {
@@ -111,7 +113,7 @@ extension KafkaProbe {
     /// ZooKeeper has a quorum. A broker has eight of them by default.
     private func minimums(
         of topics: [MetadataRequest.Topic],
-        _ council: MetadataCrossCheck,
+        _ crossCheck: MetadataCrossCheck,
         _ quorum: QuorumState?,
         _ hasZooKeeperQuorum: Bool?
     ) async -> Result<[String: Int32], KafkaProblem> {
@@ -125,11 +127,11 @@ extension KafkaProbe {
         let request = SlowRequest(
             api: .describeConfigs,
             waitsForZooKeeper: quorum == nil,
-            viewDigest: council.view.digest,
+            viewDigest: crossCheck.view.digest,
             isQuorumUp: hasZooKeeperQuorum == true
         )
         let names = topics.map(\.name)
-        return await self.send(request, to: self.endpoint, by: council.deadline, using: council.prober) {
+        return await self.send(request, to: self.endpoint, by: crossCheck.deadline, using: crossCheck.prober) {
             connection throws(KafkaProblem) in
             try await Self.minimums(of: names, over: &connection)
         }
@@ -141,7 +143,7 @@ extension KafkaProbe {
     ) async throws(KafkaProblem) -> [String: Int32] {
         guard topics.count <= Self.settingLimit else {
             let text = "\(topics.count) topics; the limit for reading topic settings is \(Self.settingLimit)"
-            throw connection.problem(.tooMuch(text), KafkaAPI.describeConfigs.name)
+            throw connection.problem(.tooLarge(text), KafkaAPI.describeConfigs.name)
         }
         var least: [String: Int32] = [:]
         for start in stride(from: 0, to: topics.count, by: Self.chunk) {

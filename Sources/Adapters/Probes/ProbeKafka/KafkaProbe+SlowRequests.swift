@@ -80,9 +80,9 @@ extension KafkaProbe {
     }
 
     /// A broker that refuses connections has stopped, and holds nothing any more.
-    func forgetSlowRequests() {
+    func clearSlowRequests() {
         for api in SlowRequest.apis {
-            self.ledger.forget(Self.key(api, self.endpoint))
+            self.ledger.discard(Self.key(api, self.endpoint))
         }
     }
 
@@ -117,7 +117,7 @@ extension KafkaProbe {
             let mayBeHeld =
                 switch error.reason {
                 case .connection: true
-                case .hungUp: ContinuousClock.now >= deadline
+                case .connectionClosed: ContinuousClock.now >= deadline
                 default: false
                 }
             self.ledger.release(claim, leaving: mayBeHeld ? entry : nil)

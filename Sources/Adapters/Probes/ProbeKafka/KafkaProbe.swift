@@ -88,7 +88,7 @@ package struct KafkaProbe: Sendable {
             if error.reason == .connection(.refused), report.answered == nil {
                 report.answered = false
                 report.serving = false
-                self.forgetSlowRequests()
+                self.clearSlowRequests()
             }
             report.note(error)
         }
@@ -107,7 +107,7 @@ package struct KafkaProbe: Sendable {
     func checkCluster(_ id: String?, of connection: borrowing KafkaConnection) throws(KafkaProblem) {
         guard let expected = self.clusterID, let id, id != expected else { return }
         let text = "it belongs to cluster '\(id)', but the configuration expects '\(expected)'"
-        throw connection.problem(.stranger(text), "identity check")
+        throw connection.problem(.unexpected(text), "identity check")
     }
 
     // MARK: A broker
@@ -120,30 +120,30 @@ package struct KafkaProbe: Sendable {
         into report: inout KafkaReport
     ) async throws(KafkaProblem) {
         let asksTopics = !questions.isDisjoint(with: [.replication, .minISR])
-        var council = MetadataCrossCheck(probe: self, asksTopics: asksTopics, deadline: deadline, prober: prober)
-        try await council.hear(&connection)
-        let clusterID = council.view.clusterID
+        var crossCheck = MetadataCrossCheck(probe: self, asksTopics: asksTopics, deadline: deadline, prober: prober)
+        try await crossCheck.queryBrokers(&connection)
+        let clusterID = crossCheck.view.clusterID
         report.clusterID = clusterID
         try self.checkCluster(clusterID, of: connection)
         // These have connections of their own, so that a slow answer leaves only its own facts unknown.
         let isKRaft = connection.hasControllerQuorum
         async let found = isKRaft ? self.findQuorum(of: clusterID, by: deadline, using: prober) : nil
         async let lag = questions.contains(.lag) ? self.lag(by: deadline, using: prober) : nil
-        report.id = try await self.identify(in: council.view, by: deadline, using: prober)
-        council.own = report.id
+        report.id = try await self.identify(in: crossCheck.view, by: deadline, using: prober)
+        crossCheck.own = report.id
         if self.asksAsController, let quorum = await found {
             self.concludeVote(quorum, into: &report)
             return
         }
         // The counts of the broker's own replicas need its id when the partitions are read.
-        if asksTopics, self.brokerID == nil, report.id != nil { try await council.hear(&connection) }
-        await council.confirm(over: &connection)
+        if asksTopics, self.brokerID == nil, report.id != nil { try await crossCheck.queryBrokers(&connection) }
+        await crossCheck.confirm(over: &connection)
         let quorum = await found
-        if case .led(let quorum) = quorum { council.checkContact(with: quorum) }
-        self.conclude(council, quorum, into: &report)
+        if case .led(let quorum) = quorum { crossCheck.checkContact(with: quorum) }
+        self.conclude(crossCheck, quorum, into: &report)
         if questions.contains(.quorum) { self.takeQuorum(quorum, into: &report) }
-        if asksTopics, council.doubt == nil {
-            await self.takeReplication(questions, council, quorum, over: &connection, into: &report)
+        if asksTopics, crossCheck.doubt == nil {
+            await self.takeReplication(questions, crossCheck, quorum, over: &connection, into: &report)
         }
         if let lag = await lag {
             (report.lagSeconds, report.lagMessages, report.lagGroup) = (lag.lagSeconds, lag.lagMessages, lag.lagGroup)
@@ -167,7 +167,7 @@ package struct KafkaProbe: Sendable {
         }
         let here = view.brokers.filter { $0.host == self.endpoint.address && $0.port == Int32(self.endpoint.port) }
         if here.contains(where: { $0.id == id }) { return id }
-        guard here.isEmpty else { throw self.stranger("it is broker \(here[0].id), not broker \(id)") }
+        guard here.isEmpty else { throw self.unexpected("it is broker \(here[0].id), not broker \(id)") }
         var answers: [DescribeConfigsRequest.Answer] = []
         do throws(KafkaProblem) {
             // A broker that does not answer this must leave time for the other requests.
@@ -185,36 +185,36 @@ package struct KafkaProbe: Sendable {
             return id
         }
         // Any other error, such as a missing permission, says nothing about the broker's identity.
-        guard answers.first?.error != .invalidRequest else { throw self.stranger("it is not broker \(id)") }
+        guard answers.first?.error != .invalidRequest else { throw self.unexpected("it is not broker \(id)") }
         return id
     }
 
-    private func stranger(_ text: String) -> KafkaProblem {
+    private func unexpected(_ text: String) -> KafkaProblem {
         KafkaProblem(
-            reason: .stranger("\(text); check its 'id' in the configuration"),
+            reason: .unexpected("\(text); check its 'id' in the configuration"),
             peer: "\(self.endpoint.address):\(self.endpoint.port)",
             action: "identity check"
         )
     }
 
-    private func conclude(_ council: MetadataCrossCheck, _ quorum: QuorumState?, into report: inout KafkaReport) {
+    private func conclude(_ crossCheck: MetadataCrossCheck, _ quorum: QuorumState?, into report: inout KafkaReport) {
         var controller: Int32?
         switch quorum {
-        case nil: controller = council.view.controller
+        case nil: controller = crossCheck.view.controller
         case .led(let quorum): controller = quorum.leader
         case .leaderless: report.problems.append("\(QuorumState.leaderlessText), so the broker's metadata is frozen")
         case .unknown(let problem): report.problems.append("the controllers' leader is unknown: \(problem)")
         }
-        if let doubt = council.doubt {
+        if let doubt = crossCheck.doubt {
             report.problems.append(doubt)
             return
         }
-        report.brokers = council.view.brokers.count
-        guard let own = council.own else {
+        report.brokers = crossCheck.view.brokers.count
+        guard let own = crossCheck.own else {
             report.problems.append(KafkaReport.missingID)
             return
         }
-        report.serving = council.view.ids.contains(own)
+        report.serving = crossCheck.view.ids.contains(own)
         if report.serving == false {
             report.problems.append("the cluster does not list broker \(own) as alive")
         }

@@ -9,7 +9,7 @@
 /// they are with broker timestamps. With producer timestamps the result is only as accurate as those.
 struct LagSearch: Hashable, Sendable {
     /// The precision: one second, or 1/64 of the age.
-    private static let grain: Int64 = 1_000
+    private static let granularity: Int64 = 1_000
     private static let fraction: Int64 = 64
 
     enum Result: Hashable, Sendable {
@@ -80,7 +80,7 @@ struct LagSearch: Hashable, Sendable {
         // The oldest unread record was written between these two times, or in the same millisecond as the earlier one.
         let age = max(0, self.now &- read)
         let least = self.oldestUnread.map { max(0, self.now &- $0) } ?? 0
-        if age &- least <= max(Self.grain, age / Self.fraction), self.oldestUnread != nil {
+        if age &- least <= max(Self.granularity, age / Self.fraction), self.oldestUnread != nil {
             self.result = .age(age)
         } else if read &+ 1 >= self.unread {
             self.result = .unclear(most: age)

@@ -25,7 +25,7 @@ struct MetadataCrossCheck {
     /// The reason that none of the broker's cluster metadata can be trusted.
     private(set) var doubt: String?
     /// The reason that its partition metadata cannot be trusted, although the rest can.
-    private(set) var replicationDoubt: String?
+    private(set) var replicationDistrust: String?
     /// The id of the probed broker, if known.
     var own: Int32?
     private var hasQuorum = false
@@ -40,7 +40,7 @@ struct MetadataCrossCheck {
         )
     }
 
-    mutating func hear(_ connection: inout KafkaConnection) async throws(KafkaProblem) {
+    mutating func queryBrokers(_ connection: inout KafkaConnection) async throws(KafkaProblem) {
         self.hasQuorum = connection.hasControllerQuorum
         self.view = ClusterView(try await connection.ask(self.request))
     }
@@ -48,15 +48,15 @@ struct MetadataCrossCheck {
     mutating func confirm(over connection: inout KafkaConnection) async {
         for round in 0..<Self.rounds {
             do throws(KafkaProblem) {
-                if round > 0 { try await self.hear(&connection) }
+                if round > 0 { try await self.queryBrokers(&connection) }
                 self.doubt = nil
-                self.replicationDoubt = nil
-                try await self.hearOthers()
+                self.replicationDistrust = nil
+                try await self.queryOtherBrokers()
             } catch {
                 self.doubt = "\(error)"
                 return
             }
-            if self.doubt == nil, self.replicationDoubt == nil { return }
+            if self.doubt == nil, self.replicationDistrust == nil { return }
         }
     }
 
@@ -74,7 +74,7 @@ struct MetadataCrossCheck {
 
     // MARK: Other brokers
 
-    private mutating func hearOthers() async throws(KafkaProblem) {
+    private mutating func queryOtherBrokers() async throws(KafkaProblem) {
         if !self.hasQuorum, self.view.controller < 0 {
             self.doubt = "the cluster has no controller, so this broker's metadata may be out of date"
             return
@@ -105,7 +105,7 @@ struct MetadataCrossCheck {
     private mutating func compare(with broker: KafkaBroker) async throws(KafkaProblem) {
         guard let endpoint = self.probe.locate(broker) else {
             throw KafkaProblem(
-                reason: .stranger("its address '\(broker.host)' with the port \(broker.port) cannot be used"),
+                reason: .unexpected("its address '\(broker.host)' with the port \(broker.port) cannot be used"),
                 peer: "broker \(broker.id)",
                 action: "connect"
             )
@@ -122,7 +122,7 @@ struct MetadataCrossCheck {
         if let difference = self.view.difference(from: other, comparesControllers: !self.hasQuorum) {
             self.doubt = "\(who): \(difference)"
         } else if self.asksTopics, let difference = self.view.replicationDifference(from: other) {
-            self.replicationDoubt = "\(who): \(difference)"
+            self.replicationDistrust = "\(who): \(difference)"
         }
     }
 }

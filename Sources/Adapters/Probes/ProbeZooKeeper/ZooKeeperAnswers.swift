@@ -73,11 +73,11 @@ package struct ZooKeeperProbe: Hashable, Sendable {
     package func ask(_ questions: Set<ZooKeeperProbeSpec>, using prober: SocketProber) async -> ZooKeeperAnswers {
         // Fast path for monitors, which send this many times a second: avoid one task for each possible check.
         if questions == [.srvr] {
-            return ZooKeeperAnswers(srvr: await self.say(.srvr, using: prober))
+            return ZooKeeperAnswers(srvr: await self.sendWord(.srvr, using: prober))
         }
         let deadline = ContinuousClock.now + self.timeout
-        async let srvr = questions.contains(.srvr) ? self.say(.srvr, using: prober) : nil
-        async let mntr = questions.contains(.mntr) ? self.say(.mntr, using: prober) : nil
+        async let srvr = questions.contains(.srvr) ? self.sendWord(.srvr, using: prober) : nil
+        async let mntr = questions.contains(.mntr) ? self.sendWord(.mntr, using: prober) : nil
         async let zabState = questions.contains(.zabState) ? self.command(.zabState, using: prober) : nil
         async let clusterID = questions.contains(.clusterID) ? self.readClusterID(using: prober) : nil
         var answers = ZooKeeperAnswers(
@@ -95,7 +95,7 @@ package struct ZooKeeperProbe: Hashable, Sendable {
     }
 
     /// Sends one four-letter word.
-    package func say(_ word: FourLetterWord, using prober: SocketProber) async -> FourLetterAnswer {
+    package func sendWord(_ word: FourLetterWord, using prober: SocketProber) async -> FourLetterAnswer {
         let exchange = word.exchange(with: self.address, port: self.clientPort, timeout: self.timeout)
         return FourLetterAnswer(await prober.exchange(exchange))
     }

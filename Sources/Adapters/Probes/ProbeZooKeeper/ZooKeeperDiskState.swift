@@ -80,7 +80,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     // MARK: The verdict
 
     private mutating func judge(_ listing: DiskListing) -> Verdict {
-        if let reason = Self.reasonNotSeen(listing) { return .unknown(reason) }
+        if let reason = Self.unobservedReason(listing) { return .unknown(reason) }
         guard listing.snapshotCount > 0 || listing.logCount > 0 else {
             // An empty mount point would look the same.
             return self.myID == nil
@@ -89,9 +89,9 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
                 )
                 : .lost
         }
-        let snapshots = self.judgeSnapshots(listing)
-        let logs = self.judgeLogs(listing, from: snapshots.zxid)
-        if let trouble = snapshots.trouble ?? logs ?? self.judgeEpochs(listing) { return trouble }
+        let snapshots = self.checkSnapshots(listing)
+        let logs = self.checkLogs(listing, from: snapshots.zxid)
+        if let damage = snapshots.damage ?? logs ?? self.checkEpochs(listing) { return damage }
         guard listing.snapshots.isEmpty else { return .intact }
         return .unknown(
             "there are transaction logs and no snapshot; ZooKeeper 3.4 starts from them, "
@@ -99,7 +99,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         )
     }
 
-    private static func reasonNotSeen(_ listing: DiskListing) -> String? {
+    private static func unobservedReason(_ listing: DiskListing) -> String? {
         if let problem = listing.problems.first { return problem }
         let titles = [("data", "data directory"), ("log", "log directory")]
         for (name, title) in titles {
@@ -123,7 +123,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     }
 
     /// Finds the snapshot that a server would start from, which is the newest intact one.
-    private mutating func judgeSnapshots(_ listing: DiskListing) -> (zxid: Zxid?, trouble: Verdict?) {
+    private mutating func checkSnapshots(_ listing: DiskListing) -> (zxid: Zxid?, damage: Verdict?) {
         guard let newest = listing.snapshots.first else {
             // Logs can replace a snapshot only if they start at the first transaction of an epoch.
             if listing.logs.count < listing.logCount || listing.logs.last.map({ $0.zxid.rawValue & 0xFFFF_FFFF }) == 1 {
@@ -166,16 +166,16 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     }
 
     /// Finds the last transaction; returns a verdict only if something is wrong.
-    private mutating func judgeLogs(_ listing: DiskListing, from snapshot: Zxid?) -> Verdict? {
+    private mutating func checkLogs(_ listing: DiskListing, from snapshot: Zxid?) -> Verdict? {
         var examined = 0
-        var trouble: Verdict?
+        var damage: Verdict?
         for (index, file) in listing.logs.enumerated() {
             guard let part = file.parts.first else { break }
             examined += 1
             if file.size == 0 {
                 // The file was created just before a crash. A server removes it if it is the newest, and fails on any
                 // other.
-                if index > 0 { trouble = .damaged("\(file.name) is empty and not the newest log") }
+                if index > 0 { damage = .damaged("\(file.name) is empty and not the newest log") }
                 continue
             }
             let log = part.offset == 0 ? TransactionLog(whole: part.bytes) : TransactionLog(lastPart: part.bytes)
@@ -184,25 +184,25 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
             case .clean: break
             case .torn: self.notes.append("the last record of \(file.name) is truncated; a server ignores it")
             case .corrupt(let position, let reason):
-                trouble = .damaged("\(file.name): \(reason), at byte \(part.offset + position)")
+                damage = .damaged("\(file.name): \(reason), at byte \(part.offset + position)")
             case .noRecordFound:
                 self.lastZxid = .atLeast(max(snapshot ?? file.zxid, file.zxid))
                 self.notes.append("the last record of \(file.name) is too long to check")
-                return trouble
+                return damage
             }
             if let last = log.lastZxid {
                 self.lastZxid = .exactly(max(snapshot ?? last, last))
-                return trouble
+                return damage
             }
         }
         if let snapshot { self.lastZxid = examined == listing.logCount ? .exactly(snapshot) : .atLeast(snapshot) }
-        return trouble
+        return damage
     }
 
     /// Compares the two epoch files with each other and with the data.
     ///
     /// A server recreates missing ones.
-    private func judgeEpochs(_ listing: DiskListing) -> Verdict? {
+    private func checkEpochs(_ listing: DiskListing) -> Verdict? {
         for (name, text, value) in [
             ("currentEpoch", listing.currentEpoch, self.currentEpoch),
             ("acceptedEpoch", listing.acceptedEpoch, self.acceptedEpoch),

@@ -21,7 +21,7 @@ extension ZooKeeperProbe {
         using prober: SocketProber
     ) async -> ZooKeeperReport {
         var report = ZooKeeperReport(merging: answers)
-        guard answers.turnsClientsAway, (1..<Self.voterLimit).contains(otherVoters.count) else { return report }
+        guard answers.refusesClients, (1..<Self.voterLimit).contains(otherVoters.count) else { return report }
         var survey = await self.survey(otherVoters, using: prober)
         if survey.verdict != .no, survey.others.contains(.refused) {
             // The voter that refuses may have led until a moment ago.
@@ -69,7 +69,7 @@ extension ZooKeeperProbe {
     ) async -> (verdict: HiddenLeader, others: [FourLetterAnswer]) {
         await withTaskGroup(of: (Int, FourLetterAnswer).self) { group in
             for (index, voter) in (others + [self]).enumerated() {
-                group.addTask { (index, await voter.brief.say(.srvr, using: prober)) }
+                group.addTask { (index, await voter.brief.sendWord(.srvr, using: prober)) }
             }
             var answers = [FourLetterAnswer](repeating: .empty, count: others.count)
             for await (index, answer) in group {
@@ -102,8 +102,8 @@ extension ZooKeeperProbe {
 
 extension ZooKeeperAnswers {
     /// Whether the member runs and accepts no clients.
-    package var turnsClientsAway: Bool {
-        if case .failed(let error) = self.clusterID, error.reason == .turnedAway { return true }
+    package var refusesClients: Bool {
+        if case .failed(let error) = self.clusterID, error.reason == .sessionRefused { return true }
         return self.srvr == .notServing || self.mntr == .notServing
     }
 }

@@ -11,7 +11,7 @@ package struct ZooKeeperSessionError: Error, Hashable, Sendable, CustomStringCon
         case connection(SocketReply.Outcome)
         /// The server accepted the connection and closed it without a session, because it has no quorum or too many
         /// connections.
-        case turnedAway
+        case sessionRefused
         /// The server is cut off from its quorum and answers reads only.
         case readOnlyServer
         case sessionExpired
@@ -40,7 +40,7 @@ package struct ZooKeeperSessionError: Error, Hashable, Sendable, CustomStringCon
         let what =
             switch self.reason {
             case .connection(let outcome): "\(outcome)"
-            case .turnedAway:
+            case .sessionRefused:
                 "the server closed the connection without a session; it has no quorum, or too many connections from here"
             case .readOnlyServer: "the server is cut off from its quorum and read-only"
             case .sessionExpired: "the session expired"
@@ -103,7 +103,7 @@ package struct ZooKeeperSession: ~Copyable {
             frame = try await connection.receiveFrame(after: request, by: deadline)
         } catch {
             switch error {
-            case .socket(.endedEarly), .socket(.reset): throw failure(.turnedAway)
+            case .socket(.endedEarly), .socket(.reset): throw failure(.sessionRefused)
             case .socket(let outcome): throw failure(.connection(outcome))
             case .badLength: throw failure(.malformedReply(error.text))
             }

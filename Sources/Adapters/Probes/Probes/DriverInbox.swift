@@ -185,7 +185,7 @@ final class DriverInbox: Sendable {
     /// Returns whether the inbox is empty.
     ///
     /// If so, the next submission wakes the driver.
-    func maySleep() -> Bool {
+    func prepareToSleep() -> Bool {
         self.state.withLock { state in
             state.isAsleep = state.commands.isEmpty && state.tasks.isEmpty && !state.isClosing
             return state.isAsleep

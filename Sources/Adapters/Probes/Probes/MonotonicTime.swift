@@ -10,7 +10,7 @@ struct MonotonicTime: Hashable, Comparable, Sendable {
     /// The maximum timeout.
     ///
     /// A probe timeout of more than a day is a configuration error.
-    static let longestTimeout: Duration = .seconds(86_400)
+    static let maxTimeout: Duration = .seconds(86_400)
 
     var nanoseconds: UInt64
 
@@ -26,7 +26,7 @@ struct MonotonicTime: Hashable, Comparable, Sendable {
     }
 
     func advanced(by duration: Duration) -> Self {
-        let (seconds, attoseconds) = min(max(duration, .zero), Self.longestTimeout).components
+        let (seconds, attoseconds) = min(max(duration, .zero), Self.maxTimeout).components
         return Self(
             nanoseconds: self.nanoseconds + UInt64(seconds) * 1_000_000_000 + UInt64(attoseconds / 1_000_000_000)
         )

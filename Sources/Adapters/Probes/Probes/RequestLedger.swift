@@ -88,7 +88,7 @@ package final class RequestLedger: Sendable {
     }
 
     /// Clears the requests of a key, because the server that held them has stopped.
-    package func forget(_ key: String) {
+    package func discard(_ key: String) {
         let isRemembered = self.memory.withLock { $0.entries[key] != nil }
         guard isRemembered || self.path(of: key).map({ unsafe access($0, F_OK) == 0 }) == true else {
             return

@@ -26,7 +26,7 @@ final class SocketDriver {
     private var sockets = SocketTable()
     private var waitingForLookup = FIFOQueue<SocketJob>()
     private var waitingForSocket = FIFOQueue<SocketJob>()
-    private var lookupsUnderWay = 0
+    private var lookupsInFlight = 0
     private var finishedSinceTake = 0
     private var readBuffer: [UInt8]
 
@@ -57,7 +57,7 @@ final class SocketDriver {
             self.startConnections()
             let now = MonotonicTime.now()
             // A job that finished during startup has freed a slot, so loop again without sleeping.
-            let isIdle = self.finishedSinceTake == 0 && self.inbox.maySleep()
+            let isIdle = self.finishedSinceTake == 0 && self.inbox.prepareToSleep()
             let wait = isIdle ? self.deadlines.first?.deadline.millisecondsAway(from: now) ?? -1 : 0
             self.poller.wait(into: &happened, milliseconds: wait)
             for event in happened { self.handle(event) }
@@ -75,7 +75,7 @@ final class SocketDriver {
         case .close(let token):
             if let socket = self.sockets[token] { self.close(socket) }
         case .lookedUp(let id, let lookup):
-            self.lookupsUnderWay -= 1
+            self.lookupsInFlight -= 1
             if let job = self.jobs[id] { self.continueAfterLookup(job, lookup) }
         }
     }
@@ -141,7 +141,7 @@ final class SocketDriver {
     }
 
     private func startLookups() {
-        while self.lookupsUnderWay < self.limits.lookups, let job = self.waitingForLookup.popFirst() {
+        while self.lookupsInFlight < self.limits.lookups, let job = self.waitingForLookup.popFirst() {
             guard job.stage == .lookingUp, case .name(let name, let port) = job.request.place else { continue }
             let id = job.request.id
             let inbox = self.inbox
@@ -149,7 +149,7 @@ final class SocketDriver {
                 inbox.post(.lookedUp(id, NameLookup.resolve(name, port: port, limit: Self.addressLimit)))
             }
             if isStarted {
-                self.lookupsUnderWay += 1
+                self.lookupsInFlight += 1
             } else {
                 self.finish(job, .notTried("cannot start a probe thread"))
             }

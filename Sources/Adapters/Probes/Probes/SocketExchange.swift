@@ -19,7 +19,7 @@ package struct SocketExchange: Hashable, Sendable {
     package static let defaultReadLimit = 1 << 20
 
     /// The maximum read limit.
-    package static let largestReadLimit = 1 << 30
+    package static let maxReadLimit = 1 << 30
 
     /// A numeric IPv4 or IPv6 address, or a name.
     package var address: String

@@ -108,7 +108,7 @@ package final class SocketProber: Sendable {
                     id: id,
                     place: place,
                     send: exchange.send,
-                    readLimit: min(max(0, exchange.readLimit), SocketExchange.largestReadLimit),
+                    readLimit: min(max(0, exchange.readLimit), SocketExchange.maxReadLimit),
                     until: exchange.until,
                     submitted: submitted,
                     deadline: submitted.advanced(by: exchange.timeout),
@@ -133,7 +133,7 @@ package final class SocketProber: Sendable {
 
     private static func refusal(of exchange: SocketExchange, isOpen: Bool) -> SocketReply.Outcome? {
         if case .bytes(let count) = exchange.until,
-            count > min(exchange.readLimit, SocketExchange.largestReadLimit)
+            count > min(exchange.readLimit, SocketExchange.maxReadLimit)
         {
             return .tooLong
         }

@@ -30,11 +30,11 @@ final class AgentProxy {
             close(ends[1])
             return nil
         }
-        self.layOut(answer: [SSHAgent.Message.failure])
+        self.writeReplies(answer: [SSHAgent.Message.failure])
     }
 
     /// Writes the replies for one attempt to the socket.
-    func layOut(answer: [UInt8]) {
+    func writeReplies(answer: [UInt8]) {
         let keys = self.identities.flatMap { WireReader.string($0) + WireReader.string(Array("selfheal".utf8)) }
         let identities = [SSHAgent.Message.identities] + WireReader.number(self.identities.count) + keys
         let bytes = WireReader.string(identities) + WireReader.string(answer)

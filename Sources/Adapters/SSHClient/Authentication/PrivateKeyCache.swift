@@ -39,8 +39,8 @@ final class PrivateKeyCache: Sendable {
         let file = OwnedDescriptor(number: unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY))
         guard file.number >= 0 else {
             let reason = unsafe String(cString: strerror(errno))
-            let cure = "check 'identity_file', or create the key with 'ssh-keygen'"
-            throw Self.unreadable(path, host, "cannot be opened: \(reason); \(cure)")
+            let remedy = "check 'identity_file', or create the key with 'ssh-keygen'"
+            throw Self.unreadable(path, host, "cannot be opened: \(reason); \(remedy)")
         }
         var imprint = try self.inspect(file, path, host)
         imprint.certificate = certificate

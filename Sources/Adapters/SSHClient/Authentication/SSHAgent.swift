@@ -11,7 +11,7 @@ import SystemIO
 /// forwarded to a host.
 struct SSHAgent: Sendable {
     /// The agent's timeout in seconds, which includes its owner's confirmation.
-    private static let patience = 30
+    private static let timeLimit = 30
     private static let messageLimit = 256 * 1_024
 
     enum Message {
@@ -54,7 +54,7 @@ struct SSHAgent: Sendable {
         )
         guard socket.number >= 0 else { throw Failure(message: "cannot create a socket") }
         try self.connect(socket)
-        var limit = timeval(tv_sec: Self.patience, tv_usec: 0)
+        var limit = timeval(tv_sec: Self.timeLimit, tv_usec: 0)
         unsafe setsockopt(socket.number, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         unsafe setsockopt(socket.number, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         let message = WireReader.string(request)

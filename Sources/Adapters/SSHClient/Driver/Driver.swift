@@ -68,7 +68,7 @@ final class Driver {
             LibraryGate.enter()
             for tag in ready.lazy.map(\.tag) where tag != Self.timerTag {
                 if tag == Self.mailboxTag {
-                    self.readMail()
+                    self.readMessages()
                 } else {
                     // Already gone if an earlier event of this batch ended it.
                     self.sessions[tag]?.isReady()
@@ -86,7 +86,7 @@ final class Driver {
 
     // MARK: Messages
 
-    private func readMail() {
+    private func readMessages() {
         for letter in self.mailbox.takeAll() {
             switch letter {
             case .run(let request): self.accept(request)
@@ -213,7 +213,7 @@ final class Driver {
         self.register(session, session.id)
     }
 
-    func forget(_ session: Session) {
+    func discard(_ session: Session) {
         self.sessions[session.id] = nil
         self.sleepers[session.id] = nil
     }
@@ -222,11 +222,11 @@ final class Driver {
         self.tunnels[tunnel.id] = tunnel
     }
 
-    func forget(_ tunnel: Tunnel) {
+    func discard(_ tunnel: Tunnel) {
         self.tunnels[tunnel.id] = nil
     }
 
-    func forget(_ command: Command) {
+    func discard(_ command: Command) {
         self.commands[ObjectIdentifier(command.request.ticket)] = nil
         self.sleepers[command.id] = nil
         self.mailbox.commandFinished()

@@ -26,7 +26,7 @@ final class HostPool: Sleeper {
     private unowned let driver: Driver
     private var waiting: [Command] = []
     /// The pending tunnels to hosts behind this one.
-    private var waitingWays: [Tunnel] = []
+    private var waitingTunnels: [Tunnel] = []
     private(set) var sessions: [Session] = []
     /// Bookkeeping for the driver.
     var isToBeAssigned = false
@@ -52,7 +52,7 @@ final class HostPool: Sleeper {
 
     // MARK: Commands
 
-    var hasWaiting: Bool { !self.waiting.isEmpty || !self.waitingWays.isEmpty }
+    var hasWaiting: Bool { !self.waiting.isEmpty || !self.waitingTunnels.isEmpty }
 
     func add(_ command: Command) {
         self.waiting.append(command)
@@ -60,17 +60,17 @@ final class HostPool: Sleeper {
     }
 
     func add(_ tunnel: Tunnel) {
-        self.waitingWays.append(tunnel)
+        self.waitingTunnels.append(tunnel)
         self.driver.assignLater(self)
     }
 
     func withdraw(_ tunnel: Tunnel) {
-        self.waitingWays.removeAll { $0 === tunnel }
+        self.waitingTunnels.removeAll { $0 === tunnel }
         self.driver.assignLater(self)
     }
 
     /// Requeues a command that lost its channel at the front, because it has waited longest.
-    func putBack(_ command: Command) {
+    func requeue(_ command: Command) {
         command.session = nil
         self.waiting.insert(command, at: 0)
         self.driver.assignLater(self)
@@ -89,8 +89,8 @@ final class HostPool: Sleeper {
 
     /// Assigns waiting commands to connections, and opens connections for the rest.
     func assign() {
-        while let tunnel = self.waitingWays.first, let session = self.sessions.first(where: { $0.freeWays > 0 }) {
-            self.waitingWays.removeFirst()
+        while let tunnel = self.waitingTunnels.first, let session = self.sessions.first(where: { $0.freeTunnels > 0 }) {
+            self.waitingTunnels.removeFirst()
             session.start(tunnel)
         }
         while let command = self.waiting.first, let session = self.freestSession() {
@@ -114,7 +114,7 @@ final class HostPool: Sleeper {
     private func connectIfNeeded() {
         let configuration = self.driver.configuration
         let connecting = self.sessions.count { $0.isConnecting }
-        let ways = self.waitingWays.isEmpty || connecting > 0 ? 0 : 1
+        let ways = self.waitingTunnels.isEmpty || connecting > 0 ? 0 : 1
         let shortfall = max(self.waiting.count - connecting * self.channelsPerSession, ways)
         guard shortfall > 0, self.sessions.count < configuration.sessionsPerHost else { return }
         let now = BootTime.now()
@@ -187,7 +187,7 @@ final class HostPool: Sleeper {
         if now >= self.noConnectBefore ?? now {
             self.failedConnects += 1
         }
-        if failure.isWorthRepeating, self.failedConnects < Self.connectAttempts {
+        if failure.isRetriable, self.failedConnects < Self.connectAttempts {
             // Stagger by connection id, so that connections that were dropped together do not retry together.
             let spread = Int(session.id % 8) * 15
             self.noConnectBefore = now + .milliseconds(100 << (self.failedConnects - 1) + spread)
@@ -206,8 +206,8 @@ final class HostPool: Sleeper {
         for command in failed {
             command.fail(error)
         }
-        let ways = self.waitingWays
-        self.waitingWays = []
+        let ways = self.waitingTunnels
+        self.waitingTunnels = []
         for tunnel in ways {
             tunnel.fail(error)
         }

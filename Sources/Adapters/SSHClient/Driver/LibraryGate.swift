@@ -20,7 +20,7 @@ enum LibraryGate {
     /// How long `exit` waits for the threads inside.
     ///
     /// They never block, so it usually takes milliseconds. Only decrypting a key with a passphrase takes longer.
-    private static let patienceMilliseconds = 5_000
+    private static let timeoutMilliseconds = 5_000
 
     /// Registers the exit handler.
     ///
@@ -67,7 +67,7 @@ enum LibraryGate {
 
     private static func close() {
         self.state.withLock { $0.isClosed = true }
-        for _ in 0..<self.patienceMilliseconds {
+        for _ in 0..<self.timeoutMilliseconds {
             if self.state.withLock({ $0.inside == 0 }) { return }
             usleep(1_000)
         }

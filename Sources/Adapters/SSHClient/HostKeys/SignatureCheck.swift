@@ -8,7 +8,7 @@ import FoundationEssentials
 /// Verifies SSH signatures, which libssh has no public function for.
 enum SignatureCheck {
     /// RSA keys must have at least 2,048 bits.
-    private static let smallestRSABytes = 256
+    private static let minRSAKeyBytes = 256
 
     /// Whether `signature`, in SSH's wire format, was made over `message` by `key`.
     static func isValid(_ signature: [UInt8], of message: [UInt8], by key: SSHPublicKey) -> Bool {
@@ -51,7 +51,7 @@ enum SignatureCheck {
         exponent: [UInt8]
     ) throws -> Bool {
         let size = modulus.drop { $0 == 0 }.count
-        guard size >= self.smallestRSABytes else { return false }
+        guard size >= self.minRSAKeyBytes else { return false }
         return try _RSA.Signing.PublicKey(n: modulus, e: exponent).isValidSignature(
             _RSA.Signing.RSASignature(rawRepresentation: self.padded(signature[...], to: size)),
             for: digest,

@@ -37,7 +37,7 @@ final class Command: Sleeper {
     /// How long to wait for more output after the command has exited.
     ///
     /// A background process may keep its output open indefinitely.
-    static let silenceAfterEnd = Duration.milliseconds(500)
+    static let outputGraceAfterExit = Duration.milliseconds(500)
 
     let id: DeadlineQueue.SleeperID
     let request: CommandRequest
@@ -58,7 +58,7 @@ final class Command: Sleeper {
     private(set) var outputTruncated = false
     private var inputSent = 0
     private var unshown: [SSHOutputChunk] = []
-    private var giveUpOutputAt: BootTime?
+    private var outputDeadline: BootTime?
     private var hasNewOutput = false
 
     init(_ request: CommandRequest, id: DeadlineQueue.SleeperID, pool: HostPool, driver: Driver) {
@@ -132,7 +132,7 @@ final class Command: Sleeper {
 
     var wakeAt: BootTime? {
         guard !self.isFinished else { return nil }
-        return min(self.request.deadline, self.giveUpOutputAt ?? self.request.deadline)
+        return min(self.request.deadline, self.outputDeadline ?? self.request.deadline)
     }
 
     func wake(now: BootTime) {
@@ -145,9 +145,9 @@ final class Command: Sleeper {
 
     /// Notes that the command has ended while its output is still open.
     func awaitRestOfOutput(now: BootTime) {
-        guard self.giveUpOutputAt == nil || self.hasNewOutput else { return }
+        guard self.outputDeadline == nil || self.hasNewOutput else { return }
         self.hasNewOutput = false
-        self.giveUpOutputAt = now + Self.silenceAfterEnd
+        self.outputDeadline = now + Self.outputGraceAfterExit
         self.driver.schedule(self.id)
     }
 
@@ -158,7 +158,7 @@ final class Command: Sleeper {
         self.isFinished = true
         self.session = nil
         self.showOutput()
-        self.driver.forget(self)
+        self.driver.discard(self)
         self.request.continuation.resume(returning: result)
     }
 

@@ -28,7 +28,7 @@ import RunVocabulary
     private let socket: ClientSocket
     private let user: String
     private var isInEvent = false
-    private var agentDesk: AgentProxy?
+    private var agentProxy: AgentProxy?
     private var hasSignature = false
     /// The channels, by the address of their libssh handle.
     private var channels: [UInt: Channel] = [:]
@@ -107,7 +107,7 @@ import RunVocabulary
     // MARK: Connecting
 
     /// Performs the version and key exchange.
-    func shakeHands() -> Step {
+    func performHandshake() -> Step {
         self.socket.acknowledgeQuickly()
         let status = unsafe ssh_connect(self.session)
         self.socket.restoreNonBlocking()
@@ -156,19 +156,19 @@ import RunVocabulary
     /// `answer` is the agent's reply to the sign request.
     func authenticate(withAgents identities: [[UInt8]], answer: [UInt8]?) -> AgentStep {
         self.socket.acknowledgeQuickly()
-        if self.agentDesk == nil {
-            self.agentDesk = AgentProxy(identities) { unsafe ssh_set_agent_socket(self.session, $0) == SSH_OK }
+        if self.agentProxy == nil {
+            self.agentProxy = AgentProxy(identities) { unsafe ssh_set_agent_socket(self.session, $0) == SSH_OK }
         }
-        guard let desk = self.agentDesk else { return .failed }
+        guard let proxy = self.agentProxy else { return .failed }
         if let answer {
-            desk.layOut(answer: answer)
+            proxy.writeReplies(answer: answer)
             self.hasSignature = true
         }
         switch self.authenticated(unsafe ssh_userauth_agent(self.session, self.user)) {
         case .again: return .again
         case .done: return .done
         case .failed:
-            guard !self.hasSignature, self.isAlive, let request = desk.takeSignRequest() else { return .failed }
+            guard !self.hasSignature, self.isAlive, let request = proxy.takeSignRequest() else { return .failed }
             return .sign(request)
         }
     }
@@ -200,7 +200,7 @@ import RunVocabulary
     /// Sends a keep-alive request, like OpenSSH's `ServerAliveInterval`.
     ///
     /// Its reply counts as a packet.
-    func askForLife() {
+    func sendKeepAlive() {
         // The first call may only consume the reply to the previous request, and the second then sends one. If the
         // first has sent one, the second does nothing.
         _ = unsafe ssh_send_keepalive(self.session)
@@ -228,7 +228,7 @@ import RunVocabulary
     ///
     /// A call on one channel processes packets for all, and libssh has no callback for an opened channel or an answered
     /// request. When this number grows, all channels must be checked again.
-    var packetsTaken: UInt64 { unsafe self.counter.pointee.in_packets }
+    var packetsReceived: UInt64 { unsafe self.counter.pointee.in_packets }
 
     /// Sends a disconnect message if that does not block.
     func disconnect() {
@@ -301,7 +301,7 @@ enum ConnectionOptions {
         "hmac-sha2-256-etm@openssh.com", "hmac-sha2-512-etm@openssh.com", "hmac-sha2-256", "hmac-sha2-512",
     ]
     /// The minimum RSA key size, for both host keys and our own.
-    static let smallestRSAKey: CInt = 2_048
+    static let minRSAKeyBits: CInt = 2_048
 
     static func apply(
         to session: ssh_session,
@@ -339,7 +339,7 @@ enum ConnectionOptions {
             (SSH_OPTIONS_PROCESS_CONFIG, 0),
             (SSH_OPTIONS_STRICTHOSTKEYCHECK, 1),
             (SSH_OPTIONS_PORT, CInt(host.port)),
-            (SSH_OPTIONS_RSA_MIN_SIZE, Self.smallestRSAKey),
+            (SSH_OPTIONS_RSA_MIN_SIZE, Self.minRSAKeyBits),
             (SSH_OPTIONS_FD, socket.descriptor),
         ]
         for (option, value) in numbers {

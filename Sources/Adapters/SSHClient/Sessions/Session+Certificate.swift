@@ -72,11 +72,11 @@ extension Session {
                 set HostCertificate in its sshd_config, or add its key to '\(self.host.knownHosts ?? "")'
                 """
             )
-            self.end(Failure(error: self.keyRefusal ?? error, isWorthRepeating: false))
+            self.end(Failure(error: self.keyRefusal ?? error, isRetriable: false))
             return
         }
         if let refusal = HostCertificateCheck.refusal(of: certificate, for: self.host, self.prepared.pins) {
-            self.end(Failure(error: refusal, isWorthRepeating: false))
+            self.end(Failure(error: refusal, isRetriable: false))
             return
         }
         self.driver.remember(certificate, of: self.host)

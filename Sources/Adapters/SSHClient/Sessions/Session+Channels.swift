@@ -23,14 +23,14 @@ extension Session {
     /// Advances every channel until no more packets arrive.
     func advanceAll(_ connection: Connection) {
         for _ in 0..<Self.roundsPerTurn {
-            let taken = connection.packetsTaken
+            let taken = connection.packetsReceived
             for channel in self.channels {
                 self.advance(channel)
             }
             if connection.wantsToWrite, connection.isAlive {
                 connection.exchange()
             }
-            guard connection.packetsTaken != taken, connection.isAlive else { return }
+            guard connection.packetsReceived != taken, connection.isAlive else { return }
         }
         // More packets may be buffered in libssh, which the socket will not signal.
         self.driver.revisit(self)
@@ -41,7 +41,7 @@ extension Session {
 
     private func advance(_ channel: Channel) {
         if let tunnel = channel.tunnel {
-            self.attend(channel, tunnel)
+            self.advanceTunnel(channel, tunnel)
         }
         if channel.state == .opening, channel.tunnel == nil {
             self.open(channel)
@@ -50,7 +50,7 @@ extension Session {
             self.request(channel)
         }
         if channel.state == .running, channel.tunnel == nil {
-            self.attend(channel)
+            self.advanceTunnel(channel)
         }
         if channel.state == .closing {
             self.close(channel)
@@ -114,7 +114,7 @@ extension Session {
         }
     }
 
-    private func attend(_ channel: Channel) {
+    private func advanceTunnel(_ channel: Channel) {
         guard let command = channel.command else {
             channel.state = .closing
             return
@@ -148,7 +148,7 @@ extension Session {
 
     /// Handles the server's refusal to open a channel.
     private func refused(_ channel: Channel) {
-        self.forget(channel)
+        self.discard(channel)
         self.driver.mailbox.count { $0.channelsRefused += 1 }
         guard let command = channel.command else { return }
         channel.command = nil
@@ -167,19 +167,19 @@ extension Session {
             )
             return
         }
-        self.pool.putBack(command)
+        self.pool.requeue(command)
     }
 
     private func close(_ channel: Channel) {
         let isSaid = channel.close()
         if isSaid, channel.isClosedByPeer {
-            self.forget(channel)
+            self.discard(channel)
         } else if channel.closingSince == nil {
             channel.closingSince = BootTime.now()
         }
     }
 
-    func forget(_ channel: Channel) {
+    func discard(_ channel: Channel) {
         self.connection?.free(channel)
         self.channels.removeAll { $0 === channel }
     }
@@ -215,7 +215,7 @@ extension Session {
         if !command.mayHaveStarted, !command.wasMoved {
             command.wasMoved = true
             self.driver.mailbox.count { $0.commandsMoved += 1 }
-            self.pool.putBack(command)
+            self.pool.requeue(command)
         } else {
             let doubt = command.mayHaveStarted ? "the command may have run or still be running" : "nothing was sent"
             let how =

@@ -7,7 +7,7 @@ import SystemIO
 extension Session {
     func begin() {
         if let outer = self.host.outer {
-            self.askForWay(through: outer)
+            self.requestTunnel(through: outer)
         } else {
             self.tryNextAddress()
         }
@@ -70,11 +70,11 @@ extension Session {
         }
         self.connection = connection
         self.state = .handshaking
-        self.shakeHands(connection)
+        self.performHandshake(connection)
     }
 
-    func shakeHands(_ connection: Connection) {
-        switch connection.shakeHands() {
+    func performHandshake(_ connection: Connection) {
+        switch connection.performHandshake() {
         case .again:
             return
         case .failed:
@@ -85,7 +85,7 @@ extension Session {
                     self.keyRefusal = refusal
                     self.reconnect()
                 } else {
-                    self.end(Failure(error: refusal, isWorthRepeating: false))
+                    self.end(Failure(error: refusal, isRetriable: false))
                 }
                 return
             }
@@ -116,7 +116,7 @@ extension Session {
             self.end(connection.isAlive ? self.notAuthenticated(reason) : self.handshakeFailed(reason))
         case .done:
             self.state = .open
-            self.heardAt = nil
+            self.lastPacketAt = nil
             self.driver.mailbox.count { $0.sessionsOpened += 1 }
             self.pool.sessionOpened(self)
         }

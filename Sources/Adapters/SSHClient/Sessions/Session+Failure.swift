@@ -9,15 +9,15 @@ extension Session {
     struct Failure {
         var error: SSHError
         /// Whether a retry may succeed.
-        var isWorthRepeating: Bool
+        var isRetriable: Bool
 
-        init(error: SSHError, isWorthRepeating: Bool) {
+        init(error: SSHError, isRetriable: Bool) {
             self.error = error
-            self.isWorthRepeating = isWorthRepeating
+            self.isRetriable = isRetriable
         }
 
-        init(_ message: String, _ code: SSHError.Code, isWorthRepeating: Bool = false) {
-            self.init(error: SSHError(code, message), isWorthRepeating: isWorthRepeating)
+        init(_ message: String, _ code: SSHError.Code, isRetriable: Bool = false) {
+            self.init(error: SSHError(code, message), isRetriable: isRetriable)
         }
     }
 
@@ -33,7 +33,7 @@ extension Session {
             return Failure(
                 "Selfheal has no file descriptor left to connect to \(label); raise its limit (LimitNOFILE, ulimit -n)",
                 .overloaded,
-                isWorthRepeating: true
+                isRetriable: true
             )
         default:
             let reason = failure?.text ?? ""
@@ -53,7 +53,7 @@ extension Session {
             "\(label) closed the connection during the SSH handshake (\(reason)); check its sshd log and "
                 + "MaxStartups",
             .handshakeFailed,
-            isWorthRepeating: true
+            isRetriable: true
         )
     }
 

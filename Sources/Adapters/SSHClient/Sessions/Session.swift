@@ -50,10 +50,10 @@ final class Session: Sleeper {
     var isRetired = false
     var idleSince: BootTime?
     /// The time of the last packet, and the packet count at that time.
-    var heardAt: BootTime?
-    var packetsHeard: UInt64 = 0
+    var lastPacketAt: BootTime?
+    var lastPacketCount: UInt64 = 0
     /// The time of the last keep-alive request.
-    var askedAt: BootTime?
+    var requestedAt: BootTime?
     var isSilent = false
     var agentTurn = AgentTurn.notAsked
     /// How many of our keys the server has refused.
@@ -96,12 +96,12 @@ final class Session: Sleeper {
     }
 
     /// The number of further tunnels allowed. sshd limits sessions per connection, but not forwarded channels.
-    var freeWays: Int {
+    var freeTunnels: Int {
         guard self.state == .open, !self.isRetired else { return 0 }
-        return max(Self.wayLimit - self.channels.count { $0.tunnel != nil }, 0)
+        return max(Self.tunnelLimit - self.channels.count { $0.tunnel != nil }, 0)
     }
 
-    private static let wayLimit = 128
+    private static let tunnelLimit = 128
 
     // MARK: Turns
 
@@ -113,7 +113,7 @@ final class Session: Sleeper {
         case .handshaking where self.certificateFetch != nil:
             self.continueFetchingCertificate()
         case .handshaking:
-            self.connection.map { self.shakeHands($0) }
+            self.connection.map { self.performHandshake($0) }
         case .authenticating:
             self.connection.map { self.authenticate($0) }
         case .open:
@@ -146,7 +146,7 @@ final class Session: Sleeper {
             return
         }
         let now = BootTime.now()
-        guard !self.checkLife(connection, now: now) else {
+        guard !self.checkLiveness(connection, now: now) else {
             self.isSilent = true
             self.end(nil)
             return
@@ -167,7 +167,7 @@ final class Session: Sleeper {
             }
             return
         }
-        if self.freePlaces > 0 || self.freeWays > 0 {
+        if self.freePlaces > 0 || self.freeTunnels > 0 {
             self.driver.assignLater(self.pool)
         }
     }
@@ -209,7 +209,7 @@ final class Session: Sleeper {
         self.socket = nil
         self.tunnel?.close()
         self.tunnel = nil
-        self.driver.forget(self)
+        self.driver.discard(self)
         self.pool.sessionEnded(self, failure)
     }
 
@@ -230,7 +230,7 @@ final class Session: Sleeper {
         switch self.state {
         case .connecting: self.addressDeadline ?? self.connectDeadline
         case .handshaking, .authenticating: self.connectDeadline
-        case .open: [self.retireDeadline ?? self.idleDeadline, self.lifeDeadline].compactMap(\.self).min()
+        case .open: [self.retireDeadline ?? self.idleDeadline, self.keepAliveDeadline].compactMap(\.self).min()
         case .ended: nil
         }
     }

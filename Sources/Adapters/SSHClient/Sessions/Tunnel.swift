@@ -55,7 +55,7 @@ import SystemIO
         self.descriptor = OwnedDescriptor(number: ends[0])
         self.driver.register(self)
         self.watch()
-        inner.wayIsOpen(ClientSocket(adopting: ends[1]))
+        inner.tunnelOpened(ClientSocket(adopting: ends[1]))
     }
 
     /// Buffers bytes from the inner host while libssh processes packets.
@@ -127,7 +127,7 @@ import SystemIO
         self.outer = nil
         guard let inner = self.inner else { return }
         self.inner = nil
-        inner.wayFailed(error, through: self.pool.host)
+        inner.tunnelFailed(error, through: self.pool.host)
     }
 
     /// Signals end of file to the inner connection.
@@ -137,7 +137,7 @@ import SystemIO
             self.driver.poller.remove(descriptor)
             self.interest = nil
         }
-        self.driver.forget(self)
+        self.driver.discard(self)
         self.descriptor = nil
     }
 

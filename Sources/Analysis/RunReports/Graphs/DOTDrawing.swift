@@ -64,7 +64,7 @@ package struct DOTDrawing {
         }
         switch arrow.kind {
         case .forward: attributes.append("weight=8")
-        case .trouble: attributes.append("style=dashed, color=\"#a03030\", fontcolor=\"#a03030\", weight=0")
+        case .failure: attributes.append("style=dashed, color=\"#a03030\", fontcolor=\"#a03030\", weight=0")
         case .inside: attributes.append("style=dotted")
         // Keep the step above its nested steps.
         case .back: attributes.append("style=dotted, constraint=false")
@@ -86,7 +86,7 @@ package struct DOTDrawing {
             return "shape=\(shape), label=\(Self.quoted(lines)), fillcolor=\"\(colour)\"\(more)"
         }
         switch node.kind {
-        case .look(let verb): return attributes("box", verb, "#e3effb", ", style=\"rounded,filled\"")
+        case .probeStep(let verb): return attributes("box", verb, "#e3effb", ", style=\"rounded,filled\"")
         case .act(let effect):
             return attributes(
                 "box",
@@ -106,7 +106,7 @@ package struct DOTDrawing {
                 return attributes("box", words, "#ffffff")
             }
             return attributes("box", words, Self.colour(of: gravest), ", peripheries=2, penwidth=1.5")
-        case .tell: return attributes("note", "notify", "#ffffff")
+        case .notify: return attributes("note", "notify", "#ffffff")
         case .plain(let verb): return attributes("box", verb, "#ffffff")
         case .end(let outcome):
             let bold = outcome == .succeeded ? ", penwidth=2" : ""

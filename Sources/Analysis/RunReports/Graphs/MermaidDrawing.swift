@@ -47,7 +47,7 @@ package struct MermaidDrawing {
         let line =
             switch arrow.kind {
             case .forward: "-->"
-            case .trouble, .inside, .back: "-.->"
+            case .failure, .inside, .back: "-.->"
             }
         self.lines.append("  \(Self.id(arrow.from)) \(line)\(label) \(Self.id(arrow.to))")
     }
@@ -69,7 +69,7 @@ package struct MermaidDrawing {
             return "\"\(title)<br/><small>\(small)</small>\""
         }
         switch node.kind {
-        case .look(let verb), .plain(let verb): return "\(id)[\(label(verb))]"
+        case .probeStep(let verb), .plain(let verb): return "\(id)[\(label(verb))]"
         case .act(let effect): return "\(id)[[\(label("run: \(effect.rawValue)"))]]:::act"
         case .gate(let needed): return "\(id){{\(label("approve: \(needed)"))}}:::gate"
         case .choice: return "\(id){\(label("choose"))}"
@@ -78,7 +78,7 @@ package struct MermaidDrawing {
             let words =
                 "call \(runbook)\(effects.isEmpty ? "" : ": \(effects.map(\.rawValue).joined(separator: ", "))")"
             return effects.isEmpty ? "\(id)[\(label(words))]" : "\(id)[[\(label(words))]]:::act"
-        case .tell: return "\(id)[\(label("notify"))]"
+        case .notify: return "\(id)[\(label("notify"))]"
         case .end(let outcome): return "\(id)([\"\(outcome.rawValue)\"])"
         }
     }

@@ -28,14 +28,14 @@ package struct PlanDrawing {
 
     /// The kind of a node, which determines its shape.
     enum Kind {
-        case look(verb: String)
+        case probeStep(verb: String)
         case act(EffectClass)
         case gate(needed: Int)
         case choice
         case loop(of: String)
         /// A call, with the effects of the called runbook's steps in order of increasing severity.
         case call(runbook: String, effects: [EffectClass])
-        case tell
+        case notify
         case plain(verb: String)
         case end(RunOutcome)
     }
@@ -44,7 +44,7 @@ package struct PlanDrawing {
         enum Kind {
             case forward
             /// An unsuccessful outcome.
-            case trouble
+            case failure
             /// An arrow into the steps of a loop or a branch.
             case inside
             /// An arrow from nested steps back to the enclosing step.
@@ -107,7 +107,7 @@ private struct Drawer {
                     kind: self.kind(of: state.action)
                 )
             )
-            for (title, inner) in self.insides(of: state) {
+            for (title, inner) in self.nestedRegions(of: state) {
                 box.boxes.append(self.box(inner, title: title, loop: id))
                 if let first = self.plan[inner].states.first {
                     box.arrows.append(PlanDrawing.Arrow(from: id, to: first.step.text, label: "", kind: .inside))
@@ -117,7 +117,7 @@ private struct Drawer {
         for state in states {
             for arrow in state.arrows {
                 let target: String
-                var kind = arrow.isTrouble ? PlanDrawing.Arrow.Kind.trouble : .forward
+                var kind = arrow.isProblem ? PlanDrawing.Arrow.Kind.failure : .forward
                 switch arrow.destination {
                 case .state(let index): target = states[index].step.text
                 case .end:
@@ -151,17 +151,17 @@ private struct Drawer {
 
     private func kind(of action: PlanAction) -> PlanDrawing.Kind {
         switch action {
-        case .probe, .wait: .look(verb: action.verb)
-        case .run(let run): run.fullEffect.changesTheWorld ? .act(run.fullEffect) : .look(verb: action.verb)
+        case .probe, .wait: .probeStep(verb: action.verb)
+        case .run(let run): run.fullEffect.isMutating ? .act(run.fullEffect) : .probeStep(verb: action.verb)
         case .request(let request):
-            request.fullEffect.changesTheWorld ? .act(request.fullEffect) : .look(verb: action.verb)
+            request.fullEffect.isMutating ? .act(request.fullEffect) : .probeStep(verb: action.verb)
         case .parallel(let parallel):
             .plain(verb: "parallel, \(parallel.join.needed(of: parallel.branches.count)) of \(parallel.branches.count)")
         case .call(let call): .call(runbook: call.runbook, effects: self.effects(in: action.regions))
         case .approve(let gate): .gate(needed: gate.needed)
         case .choose: .choice
         case .forEach(let loop): .loop(of: "\(loop.name) in \(loop.elements.text.shortened(to: Self.labelLimit))")
-        case .notify: .tell
+        case .notify: .notify
         case .set, .pause: .plain(verb: action.verb)
         case .finish(let outcome, _): .end(outcome)
         }
@@ -180,11 +180,11 @@ private struct Drawer {
                 }
             }
         }
-        return EffectClass.byGravity.filter { $0.changesTheWorld && effects.contains($0) }
+        return EffectClass.bySeverity.filter { $0.isMutating && effects.contains($0) }
     }
 
     /// Returns the lists of steps nested in a step.
-    private func insides(of state: PlanState) -> [(title: String, region: RegionID)] {
+    private func nestedRegions(of state: PlanState) -> [(title: String, region: RegionID)] {
         switch state.action {
         case .forEach(let loop): [("for each \(loop.name)", loop.body)]
         case .parallel(let parallel): parallel.branches.map { ($0.name, $0.body) }
@@ -198,7 +198,7 @@ extension PlanState {
     struct DrawnRoute {
         let destination: Destination
         let label: String
-        let isTrouble: Bool
+        let isProblem: Bool
     }
 
     /// The state's transitions with their labels.
@@ -208,14 +208,14 @@ extension PlanState {
         switch self.action {
         case .finish:
             return self.when == nil
-                ? [] : [DrawnRoute(destination: self.routes.succeeded, label: "skipped", isTrouble: false)]
+                ? [] : [DrawnRoute(destination: self.routes.succeeded, label: "skipped", isProblem: false)]
         case .choose(let action):
             var arrows = action.branches.map {
-                DrawnRoute(destination: $0.next, label: $0.when.text.shortenedInside(to: 140), isTrouble: false)
+                DrawnRoute(destination: $0.next, label: $0.when.text.shortenedInside(to: 140), isProblem: false)
             }
-            arrows.append(DrawnRoute(destination: action.otherwise, label: "otherwise", isTrouble: false))
+            arrows.append(DrawnRoute(destination: action.otherwise, label: "otherwise", isProblem: false))
             if let unknown = action.ifUnknown {
-                arrows.append(DrawnRoute(destination: unknown, label: "unknown", isTrouble: true))
+                arrows.append(DrawnRoute(destination: unknown, label: "unknown", isProblem: true))
             }
             return arrows
         case .probe, .wait, .run, .request, .approve, .notify, .parallel, .forEach, .call, .set, .pause:
@@ -240,12 +240,12 @@ extension PlanState {
                 troubles.append((destination, [word]))
             }
         }
-        return [DrawnRoute(destination: self.routes.succeeded, label: "", isTrouble: false)]
-            + troubles.map { trouble in
+        return [DrawnRoute(destination: self.routes.succeeded, label: "", isProblem: false)]
+            + troubles.map { failure in
                 // An arrow that covers every unsuccessful outcome needs only one label.
-                let isAll = trouble.words.starts(with: ["failed", "timed out", "refused"])
-                let label = isAll ? "not done" : trouble.words.joined(separator: ", ")
-                return DrawnRoute(destination: trouble.destination, label: label, isTrouble: true)
+                let isAll = failure.words.starts(with: ["failed", "timed out", "refused"])
+                let label = isAll ? "not done" : failure.words.joined(separator: ", ")
+                return DrawnRoute(destination: failure.destination, label: label, isProblem: true)
             }
     }
 }
@@ -285,7 +285,7 @@ extension String {
 
 extension EffectClass {
     /// The effects in order of increasing severity, which determines their colours in a graph.
-    fileprivate static let byGravity: [Self] = [
+    fileprivate static let bySeverity: [Self] = [
         .reads, .starts, .changes, .restarts, .promotes, .stops, .fences, .movesData, .wipes,
     ]
 }

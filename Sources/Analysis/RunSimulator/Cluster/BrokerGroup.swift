@@ -30,11 +30,11 @@ struct BrokerGroup: Hashable, Sendable {
 
         /// Whether it answers requests.
         var isResponsive: Bool {
-            self.process.isLively && self.blockedThreads < BrokerGroup.handlerThreads
+            self.process.isReachable && self.blockedThreads < BrokerGroup.handlerThreads
         }
 
         fileprivate var isRegistered: Bool {
-            self.process.isLively && !self.process.isIsolated || self.hasStaleSession
+            self.process.isReachable && !self.process.isIsolated || self.hasStaleSession
         }
     }
 
@@ -86,7 +86,7 @@ struct BrokerGroup: Hashable, Sendable {
 
     /// Whether a broker's replica really works.
     private func works(_ index: Int, at place: Int) -> Bool {
-        self.brokers[index].process.isLively && self.brokers[index].offlinePlacement != place
+        self.brokers[index].process.isReachable && self.brokers[index].offlinePlacement != place
     }
 
     /// Whether the metadata says that a broker's replica works.
@@ -108,7 +108,7 @@ struct BrokerGroup: Hashable, Sendable {
     /// The active controller according to the metadata.
     func controller(in datacenter: String) -> Broker? {
         let listed = self.listed(in: datacenter)
-        return listed.first(where: \.process.isFavoured) ?? listed.first
+        return listed.first(where: \.process.isPreferredController) ?? listed.first
     }
 
     /// Whether ``updateMetadata()`` would change anything.
@@ -186,7 +186,7 @@ struct BrokerGroup: Hashable, Sendable {
     }
 
     /// The brokers that can catch up and have no catch-up scheduled.
-    var idlers: [Int] {
+    var brokersReadyToCatchUp: [Int] {
         guard self.placements.contains(where: { $0.inSync.count < $0.replicas.count }) else {
             return []
         }
@@ -207,7 +207,7 @@ struct BrokerGroup: Hashable, Sendable {
     /// The number of partitions that are offline in every datacenter.
     ///
     /// Datacenters mirror each other.
-    var servedNowhere: Int {
+    var offlineEverywhere: Int {
         Set(self.brokers.map(\.datacenter)).map { self.health(in: $0).offline }.min() ?? 0
     }
 
@@ -233,8 +233,8 @@ struct BrokerGroup: Hashable, Sendable {
     struct Health: Hashable, Sendable {
         var underReplicated = 0
         var offline = 0
-        var atLeastInSync = 0
-        var underLeastInSync = 0
+        var atMinInSync = 0
+        var underMinInSync = 0
     }
 
     /// The real state of the partitions of one datacenter, or of all.
@@ -256,8 +256,8 @@ struct BrokerGroup: Hashable, Sendable {
             let least = min(self.minInSync, replicas)
             health.underReplicated += inSync < replicas ? partitions : 0
             health.offline += inSync == 0 ? partitions : 0
-            health.atLeastInSync += inSync == least && replicas > least ? partitions : 0
-            health.underLeastInSync += inSync < least ? partitions : 0
+            health.atMinInSync += inSync == least && replicas > least ? partitions : 0
+            health.underMinInSync += inSync < least ? partitions : 0
         }
         return health
     }

@@ -10,7 +10,7 @@ package struct ClientImpact: Hashable, Sendable {
     /// The total time for which some partition had no running replica.
     package private(set) var offline = Milliseconds(0)
     /// The peak number of such partitions.
-    package private(set) var mostOffline = 0
+    package private(set) var peakOffline = 0
     /// The state after the cluster has settled: whether it lacks a leader, and how many partitions are offline.
     package private(set) var endsLeaderless = false
     package private(set) var endsOffline = 0
@@ -32,7 +32,7 @@ package struct ClientImpact: Hashable, Sendable {
     }
 
     /// Accounts for the time up to `moment`, at which the cluster may have changed.
-    mutating func take(_ world: SimulatedCluster, at moment: Instant) {
+    mutating func take(_ clusterState: SimulatedCluster, at moment: Instant) {
         let passed = moment.elapsed(since: self.since).count
         if passed > 0 {
             self.leaderless = Milliseconds(self.leaderless.count + (self.isLeaderless ? passed : 0))
@@ -40,14 +40,14 @@ package struct ClientImpact: Hashable, Sendable {
         }
         self.since = moment
         // Scanning all partitions is the most expensive part of a simulation.
-        guard self.revision != world.revision else {
+        guard self.revision != clusterState.revision else {
             return
         }
-        self.revision = world.revision
+        self.revision = clusterState.revision
         let wasOut = self.endsInOutage
-        self.isLeaderless = !world.cluster.members.isEmpty && !world.ensemble.hasQuorum
-        self.nowOffline = world.group.servedNowhere
-        self.mostOffline = max(self.mostOffline, self.nowOffline)
+        self.isLeaderless = !clusterState.cluster.members.isEmpty && !clusterState.ensemble.hasQuorum
+        self.nowOffline = clusterState.group.offlineEverywhere
+        self.peakOffline = max(self.peakOffline, self.nowOffline)
         self.endsLeaderless = self.isLeaderless
         self.endsOffline = self.nowOffline
         if wasOut, !self.endsInOutage {

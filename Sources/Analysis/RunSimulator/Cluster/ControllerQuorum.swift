@@ -48,7 +48,7 @@ struct ControllerQuorum: Sendable {
 
     var leader: Voter? {
         let voting = self.voters.filter(\.votes)
-        let leader = voting.first(where: \.process.isFavoured) ?? voting.first
+        let leader = voting.first(where: \.process.isPreferredController) ?? voting.first
         return voting.count >= Inventory.quorum(voters: self.voters.count) ? leader : nil
     }
 

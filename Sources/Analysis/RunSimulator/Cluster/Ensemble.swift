@@ -87,7 +87,7 @@ struct Ensemble: Hashable, Sendable {
     }
 
     func isServing(_ index: Int) -> Bool {
-        self.members[index].process.isLively && self.members[index].role != .looking
+        self.members[index].process.isReachable && self.members[index].role != .looking
     }
 
     func znodeCount(of tree: Tree) -> Int {
@@ -105,7 +105,7 @@ struct Ensemble: Hashable, Sendable {
             return
         }
         self.term += 1
-        for index in self.members.indices where self.members[index].process.isLively {
+        for index in self.members.indices where self.members[index].process.isReachable {
             self.members[index].tree = tree
             self.members[index].role = index == winner ? .leading : .following
         }
@@ -113,7 +113,7 @@ struct Ensemble: Hashable, Sendable {
 
     /// Applies the consequences of changed processes and connections.
     mutating func settle(_ notes: inout [String]) -> [Plan] {
-        for index in self.members.indices where !self.members[index].process.isLively {
+        for index in self.members.indices where !self.members[index].process.isReachable {
             self.members[index].role = .looking
             self.members[index].triedTerm = nil
         }
@@ -154,13 +154,13 @@ struct Ensemble: Hashable, Sendable {
     }
 
     private var electors: [Int] {
-        self.members.indices.filter { self.members[$0].isVoter && self.members[$0].process.isLively }
+        self.members.indices.filter { self.members[$0].isVoter && self.members[$0].process.isReachable }
     }
 
     private mutating func planJoins(_ leader: Int) -> [Plan] {
         self.members.indices.compactMap { index in
             let member = self.members[index]
-            guard member.process.isLively, member.role == .looking, member.triedTerm != self.term else {
+            guard member.process.isReachable, member.role == .looking, member.triedTerm != self.term else {
                 return nil
             }
             self.members[index].triedTerm = self.term
@@ -202,7 +202,7 @@ struct Ensemble: Hashable, Sendable {
     mutating func join(_ index: Int, life: Int, term: Int, _ notes: inout [String], _ harms: inout [String]) {
         guard
             term == self.term, let leader = self.leader, let tree = self.members[leader].tree,
-            self.members[index].process.life == life, self.members[index].process.isLively,
+            self.members[index].process.life == life, self.members[index].process.isReachable,
             self.members[index].role == .looking
         else {
             return
@@ -223,7 +223,7 @@ struct Ensemble: Hashable, Sendable {
     static let loss = "the ensemble's znodes are lost: no member has them any more"
 
     /// Whether any member still has the ensemble's original data.
-    var holdsItsZnodes: Bool {
+    var hasOriginalData: Bool {
         self.members.contains { $0.tree?.history == Tree.original }
     }
 
@@ -252,7 +252,7 @@ struct Ensemble: Hashable, Sendable {
             harms.append(
                 "\(name) is truncated to the empty history of \(self.members[leader].name): \(lost) znodes lost"
             )
-            if !self.holdsItsZnodes {
+            if !self.hasOriginalData {
                 harms.append(Self.loss)
             }
         } else if tree.content < own.content {

@@ -84,7 +84,7 @@ extension SimulatedCluster {
         if self.group.isMetadataOutdated {
             self.group.updateMetadata()
         }
-        for index in self.group.idlers {
+        for index in self.group.brokersReadyToCatchUp {
             let life = self.group.brokers[index].process.life
             self.group.brokers[index].catchingUp = life
             self.plan(.brokerCaughtUp(index: index, life: life), after: self.durations.catchUp)

@@ -35,10 +35,10 @@ extension SimulatedCluster {
         }
         let site = CommandSite(step: act.step.stepName, target: act.target)
         let verb = self.verb(of: act)
-        let mishap = self.takeMishap(at: site, verb: verb) { _ in true }
-        switch mishap?.kind {
+        let commandOverride = self.takeCommandOverride(at: site, verb: verb) { _ in true }
+        switch commandOverride?.kind {
         case .fails(let status, let says):
-            let stdout = mishap?.stdout ?? ""
+            let stdout = commandOverride?.stdout ?? ""
             let report = CommandReport(.exited(status: status), standardOutput: stdout, standardError: says)
             return CommandBehavior(length: command, report: report, happens: false)
         case .hangs: return CommandBehavior(length: nil, report: CommandReport(.timedOut), happens: false)
@@ -47,7 +47,7 @@ extension SimulatedCluster {
             return CommandBehavior(length: command, report: CommandReport(.inDoubt(reason: reason)), happens: true)
         case .succeeds(let says):
             var performance = self.perform(act, at: place, command: command)
-            let stdout = mishap?.stdout ?? ""
+            let stdout = commandOverride?.stdout ?? ""
             performance.report = CommandReport(.exited(status: 0), standardOutput: stdout, standardError: says)
             return performance
         case nil:
@@ -59,14 +59,20 @@ extension SimulatedCluster {
 
     /// The result that `commands` gives to the ssh probe of a step; `nil` if it gives none.
     mutating func takeProbeOutput(at site: CommandSite) -> [String: Fact]? {
-        guard let mishap = self.takeMishap(at: site, verb: nil, where: { $0.step != nil && $0.exit != nil }),
-            let exit = mishap.exit
+        guard
+            let commandOverride = self.takeCommandOverride(
+                at: site,
+                verb: nil,
+                where: { $0.step != nil && $0.exit != nil }
+            ),
+            let exit = commandOverride.exit
         else {
             return nil
         }
         return [
             "answered": .bool(true), "problem": .string(""), "latency": .span(Milliseconds(5)),
-            "exit_status": .int(Int64(exit.status)), "stdout": .string(mishap.stdout), "stderr": .string(exit.stderr),
+            "exit_status": .int(Int64(exit.status)), "stdout": .string(commandOverride.stdout),
+            "stderr": .string(exit.stderr),
         ]
     }
 
@@ -75,7 +81,7 @@ extension SimulatedCluster {
         let question = ProbeRequest.Question.http(url: request.url, port: nil, path: "")
         let answer = self.answer(of: nil, to: question)
         guard !(answer?.isSilent ?? false) else {
-            let matters = act.effectClass.changesTheWorld && act.repeating != .safe
+            let matters = act.effectClass.isMutating && act.repeating != .safe
             let ending: CommandReport.Ending =
                 matters ? .inDoubt(reason: "no response from \(request.url)") : .timedOut
             return CommandBehavior(length: act.timeout, report: CommandReport(ending), happens: false)
@@ -107,7 +113,7 @@ extension SimulatedCluster {
         let verb = self.verb(of: act) ?? act.effectClass.verb
         switch verb {
         case .stop, .restart:
-            length = length + self.stopLength(of: place, isBeside: act.isBesideTheNode(in: self.inventory))
+            length = length + self.stopLength(of: place, isBeside: act.controlsOtherService(in: self.inventory))
             self.record([], self.writesStopped(by: act).map { [$0] } ?? [])
         case .status: status = self.process(at: place).phase == .down ? 3 : 0
         case .start, nil: break
@@ -120,8 +126,8 @@ extension SimulatedCluster {
         let verb = self.verb(of: act) ?? act.effectClass.verb
         guard verb == .restart || verb == .stop && self.usesKRaft, let missing = self.missingQuorum,
             case .broker(let index) = act.target.flatMap({ self.place(of: $0) }),
-            self.group.brokers[index].process.isLively, self.group.brokers[index].isListed,
-            !act.isBesideTheNode(in: self.inventory)
+            self.group.brokers[index].process.isReachable, self.group.brokers[index].isListed,
+            !act.controlsOtherService(in: self.inventory)
         else {
             return nil
         }
@@ -145,7 +151,8 @@ extension SimulatedCluster {
     /// Applies the effect of a completed command.
     package mutating func complete(_ act: Action) {
         self.applyScript(of: act)
-        guard let place = act.target.flatMap({ self.place(of: $0) }), !act.isBesideTheNode(in: self.inventory) else {
+        guard let place = act.target.flatMap({ self.place(of: $0) }), !act.controlsOtherService(in: self.inventory)
+        else {
             return
         }
         switch self.verb(of: act) ?? act.effectClass.verb {
@@ -156,13 +163,13 @@ extension SimulatedCluster {
             self.start(place)
         case .status, nil:
             if act.effectClass == .wipes {
-                let (hadZnodes, lost) = (self.ensemble.holdsItsZnodes, self.group.lost)
+                let (hadZnodes, lost) = (self.ensemble.hasOriginalData, self.group.lost)
                 let hadLog = !self.controllers.hasLostLog
                 self.wipe(place)
                 if hadLog, self.controllers.hasLostLog {
                     self.record([], ["the last copy of the controllers' log is lost"])
                 }
-                if hadZnodes, !self.ensemble.holdsItsZnodes {
+                if hadZnodes, !self.ensemble.hasOriginalData {
                     self.record([], [Ensemble.loss])
                 }
                 if self.group.lost > lost {
@@ -179,27 +186,29 @@ extension SimulatedCluster {
     }
 
     /// Counts an attempt, and returns the first entry of `commands` that applies to it.
-    private mutating func takeMishap(
+    private mutating func takeCommandOverride(
         at site: CommandSite,
         verb: ServiceVerb?,
         where isEligible: (Scenario.CommandOverride) -> Bool
     ) -> Scenario.CommandOverride? {
-        guard !self.mishaps.isEmpty else {
+        guard !self.commandOverrides.isEmpty else {
             return nil
         }
         self.attempts[site, default: 0] += 1
-        for (index, mishap) in self.mishaps.enumerated() where mishap.times != 0 && isEligible(mishap) {
-            let isTarget = mishap.nodes.isEmpty || mishap.nodes.contains { $0 == site.target }
-            let isVerb = mishap.verb == verb?.rawValue || mishap.verb == Scenario.CommandOverride.anyVerb
-            let isStep = mishap.step.map { site.step == StepName($0.value) } ?? true
-            let isAttempt = mishap.attempt == nil || mishap.attempt == self.attempts[site]
-            guard isTarget, isVerb, isStep, isAttempt, self.meets(mishap.conditions, site.target),
-                self.generator.happens(mishap.chance)
+        for (index, commandOverride) in self.commandOverrides.enumerated()
+        where commandOverride.times != 0 && isEligible(commandOverride) {
+            let isTarget = commandOverride.nodes.isEmpty || commandOverride.nodes.contains { $0 == site.target }
+            let isVerb =
+                commandOverride.verb == verb?.rawValue || commandOverride.verb == Scenario.CommandOverride.anyVerb
+            let isStep = commandOverride.step.map { site.step == StepName($0.value) } ?? true
+            let isAttempt = commandOverride.attempt == nil || commandOverride.attempt == self.attempts[site]
+            guard isTarget, isVerb, isStep, isAttempt, self.meets(commandOverride.conditions, site.target),
+                self.generator.happens(commandOverride.chance)
             else {
                 continue
             }
-            self.mishaps[index].times = mishap.times.map { $0 - 1 }
-            return mishap
+            self.commandOverrides[index].times = commandOverride.times.map { $0 - 1 }
+            return commandOverride
         }
         return nil
     }

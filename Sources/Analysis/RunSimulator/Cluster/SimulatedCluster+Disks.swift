@@ -44,7 +44,7 @@ extension SimulatedCluster {
     private var cleanableBrokers: [Int] {
         self.group.brokers.indices.filter { index in
             let broker = self.group.brokers[index]
-            return broker.isDiskFull && broker.process.isLively && broker.offlinePlacement == nil
+            return broker.isDiskFull && broker.process.isReachable && broker.offlinePlacement == nil
         }
     }
 
@@ -71,7 +71,7 @@ extension SimulatedCluster {
         let full = self.group.brokers.filter(\.isDiskFull).map(\.name)
         if !self.retention.hasDeleted, self.isRetentionFutile {
             let harm =
-                "records were deleted needlessly: retention frees no space on \(full.enumeration), because "
+                "records were deleted needlessly: retention frees no space on \(full.abbreviatedList), because "
                 + "it does not run on a stopped broker or in an offline log directory"
             self.record([], [harm])
         }

@@ -131,12 +131,12 @@ extension SimulatedCluster {
         facts["lagging_replicas"] = .int(Int64(self.group.laggingReplicas(of: index)))
         let hasQuorum = self.missingQuorum == nil
         // Without ZooKeeper the controller stops answering about reassignments as soon as a broker dies.
-        if hasQuorum || !self.usesKRaft && self.group.listed(in: site).allSatisfy(\.process.isLively) {
+        if hasQuorum || !self.usesKRaft && self.group.listed(in: site).allSatisfy(\.process.isReachable) {
             facts["reassigning"] = .int(0)
         }
         if hasQuorum || self.usesKRaft || health.underReplicated == 0 && !self.has(.describesConfigsWithoutQuorum) {
-            facts["at_min_isr"] = .int(Int64(health.atLeastInSync))
-            facts["under_min_isr"] = .int(Int64(health.underLeastInSync))
+            facts["at_min_isr"] = .int(Int64(health.atMinInSync))
+            facts["under_min_isr"] = .int(Int64(health.underMinInSync))
         } else {
             facts["problem"] = .string(Self.settingsProblem)
         }

@@ -44,7 +44,7 @@ package struct SimulatedCluster: Sendable {
     var hosts: [SimulatedProcess] { didSet { self.revision += 1 } }
     /// A counter that changes whenever a probe result might change.
     private(set) var revision = 0
-    var mishaps: [Scenario.CommandOverride]
+    var commandOverrides: [Scenario.CommandOverride]
     /// How many commands each step has run on each target.
     var attempts: [CommandSite: Int] = [:]
     let answers: [Scenario.Answer]
@@ -67,7 +67,7 @@ package struct SimulatedCluster: Sendable {
         self.ensemble = Ensemble(scenario.cluster)
         self.group = BrokerGroup(scenario.cluster)
         self.hosts = scenario.cluster.hosts.map { SimulatedProcess($0.process == .up ? .up : .down) }
-        self.mishaps = scenario.mishaps
+        self.commandOverrides = scenario.commandOverrides
         self.answers = scenario.answers
         self.scripts = scenario.scripts
         self.controllerSeats = ControllerQuorum.seats(in: scenario.cluster)
@@ -243,7 +243,7 @@ package struct SimulatedCluster: Sendable {
 
     // MARK: Faults
 
-    package mutating func strike(_ kind: Scenario.FaultKind, _ nodes: [NodeName]) {
+    package mutating func inject(_ kind: Scenario.FaultKind, _ nodes: [NodeName]) {
         for place in nodes.compactMap({ self.place(of: $0) }) {
             if case .broker(let index) = place, kind == .kill || kind == .wipe {
                 self.leaveSession(ofBroker: index)
@@ -284,7 +284,7 @@ extension Scenario.Cluster {
             node.isVoter = member.isVoter
             node.datacenter = member.datacenter
             node.ports = ["client": 2181, "admin": 8080]
-            node.dataFolder = "/var/lib/zookeeper"
+            node.dataDir = "/var/lib/zookeeper"
             node.monitor = RoleTraits.zookeeper.monitor?.probe
             return node
         }
@@ -295,7 +295,7 @@ extension Scenario.Cluster {
             node.id = index + 1
             node.datacenter = broker.datacenter
             node.ports = ["broker": 9092]
-            node.dataFolder = "/var/lib/kafka"
+            node.dataDir = "/var/lib/kafka"
             node.monitor = RoleTraits.kafkaBroker.monitor?.probe
             if broker.isController, !self.plantedDefects.contains(.omitsCombinedControllers) {
                 node.roles.append(ControllerQuorum.role)
@@ -314,7 +314,7 @@ extension Scenario.Cluster {
             if let seat = seats.first(where: { $0.place == .host(index) }) {
                 node.id = seat.id
                 node.ports = ["controller": 9093]
-                node.dataFolder = "/var/lib/kafka"
+                node.dataDir = "/var/lib/kafka"
                 node.monitor = controllerMonitor
             }
             return node

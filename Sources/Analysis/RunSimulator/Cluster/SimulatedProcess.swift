@@ -18,7 +18,7 @@ struct SimulatedProcess: Hashable, Sendable {
     /// Whether it is preferred as Kafka's controller while it runs.
     ///
     /// Otherwise the first one is chosen.
-    var isFavoured = false
+    var isPreferredController = false
     /// For a KRaft controller, whether its log was wiped and it has not caught up since.
     var hasLostLog = false
     /// The incarnation number, so that events scheduled for an earlier one are dropped.
@@ -29,7 +29,7 @@ struct SimulatedProcess: Hashable, Sendable {
     }
 
     /// Whether it is running and reachable by its peers.
-    var isLively: Bool {
+    var isReachable: Bool {
         self.phase == .up && !self.isFrozen && !self.isCut
     }
 

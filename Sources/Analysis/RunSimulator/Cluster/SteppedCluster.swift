@@ -20,10 +20,10 @@ package struct SteppedCluster: Sendable {
         case joins(NodeName)
         case catchesUp(NodeName)
         case sessionExpires(NodeName)
-        case getsRoom(NodeName)
+        case freesDisk(NodeName)
     }
 
-    private var world: SimulatedCluster
+    private var clusterState: SimulatedCluster
     private var planned: [SimulatedCluster.Change] = []
     /// Whether data was lost or forked.
     package private(set) var isHarmed = false
@@ -31,7 +31,7 @@ package struct SteppedCluster: Sendable {
     /// Creates a cluster from one initial state for each node, in inventory order.
     package init(
         _ inventory: Inventory,
-        _ beginnings: [NodeInitialState],
+        _ initialStates: [NodeInitialState],
         minInSyncReplicas: Int,
         plantedDefects: Set<ProbeDefect>
     ) {
@@ -41,18 +41,18 @@ package struct SteppedCluster: Sendable {
         scenario.cluster.plantedDefects = plantedDefects
         // The cue determines when a broker makes its last registration attempt.
         scenario.durations.registration = .zero
-        for (node, beginning) in zip(inventory.nodes, beginnings) {
+        for (node, beginning) in zip(inventory.nodes, initialStates) {
             scenario.cluster.add(node, beginning)
         }
         // One partition begins at each broker.
         let sites = Dictionary(grouping: scenario.cluster.brokers, by: \.datacenter)
         scenario.cluster.partitions = sites.values.map(\.count).max() ?? 0
-        let cut = zip(inventory.nodes, beginnings).filter { $1 == .cut }.map(\.0.name)
-        self.world = SimulatedCluster(scenario, seed: 0, cutOff: cut)
-        self.world.startsHostsAtOnce = false
-        for (node, beginning) in zip(inventory.nodes, beginnings) where beginning == .lost || beginning == .behind {
-            if case .broker(let index) = self.world.place(of: node.name) {
-                self.world.group.empty(index)
+        let cut = zip(inventory.nodes, initialStates).filter { $1 == .cut }.map(\.0.name)
+        self.clusterState = SimulatedCluster(scenario, seed: 0, cutOff: cut)
+        self.clusterState.startsHostsAtOnce = false
+        for (node, beginning) in zip(inventory.nodes, initialStates) where beginning == .lost || beginning == .behind {
+            if case .broker(let index) = self.clusterState.place(of: node.name) {
+                self.clusterState.group.empty(index)
             }
         }
         self.takeStock()
@@ -61,24 +61,24 @@ package struct SteppedCluster: Sendable {
     /// Sets the initial leader of the node's kind.
     ///
     /// Call it before any other event.
-    package mutating func appoint(_ node: NodeName) {
-        guard let place = self.world.place(of: node) else {
+    package mutating func setInitialLeader(_ node: NodeName) {
+        guard let place = self.clusterState.place(of: node) else {
             return
         }
-        if case .member(let index) = place, let leader = self.world.ensemble.leader {
-            self.world.ensemble.members[leader].role = .following
-            self.world.ensemble.members[index].role = .leading
+        if case .member(let index) = place, let leader = self.clusterState.ensemble.leader {
+            self.clusterState.ensemble.members[leader].role = .following
+            self.clusterState.ensemble.members[index].role = .leading
         } else {
-            self.world.change(place) { $0.isFavoured = true }
+            self.clusterState.change(place) { $0.isPreferredController = true }
         }
     }
 
     package func facts(of node: NodeName, asking question: ProbeRequest.Question) -> [String: Fact] {
-        self.world.facts(of: node, asking: question)
+        self.clusterState.facts(of: node, asking: question)
     }
 
     package func observedFacts(of node: NodeName) -> [String: Fact] {
-        var facts = self.world.observedFacts(of: node)
+        var facts = self.clusterState.observedFacts(of: node)
         facts["health"] = facts["serving"].map { .string($0 == .bool(true) ? "up" : "down") }
         return facts
     }
@@ -92,73 +92,73 @@ package struct SteppedCluster: Sendable {
     }
 
     private func phase(of node: NodeName) -> SimulatedProcess.Phase? {
-        self.world.place(of: node).map { self.world.process(at: $0).phase }
+        self.clusterState.place(of: node).map { self.clusterState.process(at: $0).phase }
     }
 
-    package mutating func strike(_ fault: Scenario.FaultKind, _ nodes: [NodeName]) {
-        self.world.strike(fault, nodes)
+    package mutating func inject(_ fault: Scenario.FaultKind, _ nodes: [NodeName]) {
+        self.clusterState.inject(fault, nodes)
         self.takeStock()
     }
 
     /// Ends `cut` alone, whereas the fault `heal` also ends `isolate`.
     package mutating func reconnect(_ node: NodeName) {
-        self.change(self.world.place(of: node).map { [$0] } ?? []) { $0.isCut = false }
+        self.change(self.clusterState.place(of: node).map { [$0] } ?? []) { $0.isCut = false }
     }
 
     /// Ends `isolate` for all controllers.
     package mutating func joinControllers() {
-        self.change(self.world.controllerSeats.map(\.place)) { $0.isIsolated = false }
+        self.change(self.clusterState.controllerSeats.map(\.place)) { $0.isIsolated = false }
     }
 
     private mutating func change(_ places: [SimulatedCluster.Place], _ body: (inout SimulatedProcess) -> Void) {
         for place in places {
-            self.world.change(place, body)
+            self.clusterState.change(place, body)
         }
-        self.world.settle()
+        self.clusterState.settle()
         self.takeStock()
     }
 
     /// Whether sending the action now would make writes fail.
     package func stopsWrites(_ act: Action) -> Bool {
-        self.world.writesStopped(by: act) != nil
+        self.clusterState.writesStopped(by: act) != nil
     }
 
     /// Whether a shorter retention would free none of the full disks.
     package var isRetentionFutile: Bool {
-        self.world.isRetentionFutile
+        self.clusterState.isRetentionFutile
     }
 
     /// Whether the probe would block a thread of a broker.
     package func isHarmed(by order: ProbeRequest) -> Bool {
-        var world = self.world
+        var clusterState = self.clusterState
         for target in order.targets {
-            world.receive(order.question, at: target)
+            clusterState.receive(order.question, at: target)
         }
-        return world.group.brokers.contains { $0.blockedThreads > 0 }
+        return clusterState.group.brokers.contains { $0.blockedThreads > 0 }
     }
 
     package mutating func complete(_ act: Action) {
-        self.world.complete(act)
+        self.clusterState.complete(act)
         self.takeStock()
     }
 
     /// Performs a cue, and returns whether the model had scheduled it.
     package mutating func follow(_ cue: Cue) -> Bool {
-        if case .hasStarted(let node) = cue, case .host(let index) = self.world.place(of: node) {
+        if case .hasStarted(let node) = cue, case .host(let index) = self.clusterState.place(of: node) {
             defer { self.change([.host(index)]) { $0.enter(.up) } }
-            return self.world.hosts[index].phase == .starting
+            return self.clusterState.hosts[index].phase == .starting
         }
-        if case .getsRoom(let node) = cue, case .broker(let index) = self.world.place(of: node) {
-            defer { self.world.group.brokers[index].isDiskFull = false }
-            return self.world.group.brokers[index].isDiskFull
+        if case .freesDisk(let node) = cue, case .broker(let index) = self.clusterState.place(of: node) {
+            defer { self.clusterState.group.brokers[index].isDiskFull = false }
+            return self.clusterState.group.brokers[index].isDiskFull
         }
         guard let index = self.planned.lastIndex(where: { self.isMeant($0, by: cue) }) else {
             return false
         }
-        if case .election(let winner?) = cue, case .member(let member) = self.world.place(of: winner) {
-            self.world.ensemble.putAhead(member)
+        if case .election(let winner?) = cue, case .member(let member) = self.clusterState.place(of: winner) {
+            self.clusterState.ensemble.putAhead(member)
         }
-        self.world.happen(self.planned.remove(at: index))
+        self.clusterState.happen(self.planned.remove(at: index))
         self.takeStock()
         return true
     }
@@ -168,23 +168,23 @@ package struct SteppedCluster: Sendable {
         case (.election, .ensemble(.election)): true
         case (.hasStarted(let node), .memberStarted(let index, _)),
             (.joins(let node), .ensemble(.join(let index, _, _))):
-            self.world.place(of: node) == .member(index)
+            self.clusterState.place(of: node) == .member(index)
         case (.hasStarted(let node), .brokerStarted(let index, _)),
             (.catchesUp(let node), .brokerCaughtUp(let index, _)),
             (.sessionExpires(let node), .sessionExpires(let index)):
-            self.world.place(of: node) == .broker(index)
+            self.clusterState.place(of: node) == .broker(index)
         default: false
         }
     }
 
     private mutating func takeStock() {
         // A broker that was started within its previous session exits whenever it tries to register, so it needs no cue.
-        for (index, broker) in self.world.group.brokers.enumerated()
+        for (index, broker) in self.clusterState.group.brokers.enumerated()
         where broker.process.phase == .starting && broker.startup.meetsStaleSession {
-            self.world.finishStart(ofBroker: index)
+            self.clusterState.finishStart(ofBroker: index)
         }
-        self.planned += self.world.takePlanned()
-        self.isHarmed = self.world.takeNotes().contains(where: \.isHarm) || self.isHarmed
+        self.planned += self.clusterState.takePlanned()
+        self.isHarmed = self.clusterState.takeNotes().contains(where: \.isHarm) || self.isHarmed
     }
 }
 

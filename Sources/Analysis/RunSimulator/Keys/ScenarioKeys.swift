@@ -209,7 +209,7 @@ extension KeyTable {
             Key(
                 "timeout",
                 .simulatedTime(from: .seconds(1)),
-                default: daemon.askFor,
+                default: daemon.approvalTimeout,
                 "The time that approvers have to answer."
             ),
         ]

@@ -24,7 +24,7 @@ extension Diagnostic {
             message: "unknown key '\(key)' in \(what)",
             span: span,
             help: "valid keys: \(Set(known).sorted().map { "'\($0)'" }.joined(separator: ", "))",
-            slip: DidYouMean.slip(for: key, among: known)
+            typo: DidYouMean.typo(for: key, among: known)
         )
     }
 
@@ -39,7 +39,7 @@ extension Diagnostic {
             message: "'\(word)' is not a valid value for '\(key)'",
             span: span,
             help: "use one of \(known.joined(separator: ", "))",
-            slip: DidYouMean.slip(for: word, among: known)
+            typo: DidYouMean.typo(for: word, among: known)
         )
     }
 
@@ -91,7 +91,7 @@ extension Diagnostic {
             message: "the scenario's cluster has no node '\(name)'",
             span: span,
             help: "available: \(known.joined(separator: ", "))",
-            slip: DidYouMean.slip(for: name, among: known)
+            typo: DidYouMean.typo(for: name, among: known)
         )
     }
 
@@ -194,7 +194,7 @@ extension Diagnostic {
 
     // MARK: Simulations
 
-    static func rehearsalDoesNotEnd(
+    static func simulationDoesNotEnd(
         _ runbook: String,
         after limit: Milliseconds,
         waitsFor: [String],
@@ -236,11 +236,11 @@ extension Diagnostic {
         )
     }
 
-    static func rehearsalParameter(_ problem: String, at span: SourceSpan, help: String?) -> Self {
+    static func simulationParameter(_ problem: String, at span: SourceSpan, help: String?) -> Self {
         Self(code: Code(613), severity: .error, message: problem, span: span, help: help)
     }
 
-    static func rehearsalRunsAway(
+    static func simulationRunsAway(
         _ runbook: String,
         after time: Milliseconds,
         waitsFor: [String],
@@ -265,11 +265,11 @@ extension Diagnostic {
             message: "the answer '\(question)' matches no probe of '\(runbook)'",
             span: span,
             help: help,
-            slip: DidYouMean.slip(for: question, among: asked)
+            typo: DidYouMean.typo(for: question, among: asked)
         )
     }
 
-    static func mishapOfNoStep(_ step: String, _ runbook: String, at span: SourceSpan, known: [String]) -> Self {
+    static func overrideOfUnknownStep(_ step: String, _ runbook: String, at span: SourceSpan, known: [String]) -> Self {
         Self(
             code: Code(630),
             severity: .warning,
@@ -280,7 +280,7 @@ extension Diagnostic {
     }
 
     static func scriptOfNoStep(_ step: String, _ runbook: String, at span: SourceSpan, known: [String]) -> Self {
-        var diagnostic = Self.mishapOfNoStep(step, runbook, at: span, known: known)
+        var diagnostic = Self.overrideOfUnknownStep(step, runbook, at: span, known: known)
         diagnostic.message = "'scripts' names '\(step)', but runbook '\(runbook)' has no such step that sends a command"
         return diagnostic
     }

@@ -12,7 +12,7 @@ extension Node {
         var node = self
         node.id = id
         node.ports = ["main": 2181]
-        node.dataFolder = "/var/lib/zookeeper"
+        node.dataDir = "/var/lib/zookeeper"
         node.monitor = .tcp(port: "main")
         return node
     }

@@ -18,7 +18,7 @@ package struct Scenario: Hashable, Sendable {
     package var durations = Durations()
     /// Sorted by name.
     package var people: [Person] = []
-    package var mishaps: [CommandOverride] = []
+    package var commandOverrides: [CommandOverride] = []
     /// The answers in time order.
     package var answers: [Answer] = []
     package var scripts: [Script] = []
@@ -358,8 +358,8 @@ extension Scenario {
 extension Scenario {
     /// The daemon settings that govern automatic starts.
     package struct Watch: Hashable, Sendable {
-        package var askFrom: [Approver] = []
-        package var askFor: Milliseconds
+        package var entryApprovers: [Approver] = []
+        package var approvalTimeout: Milliseconds
         package var cooldown: Milliseconds
         package var concurrentRuns: Int
         package var panicThreshold: Int
@@ -370,7 +370,7 @@ extension Scenario {
 
         /// Creates the settings with the daemon's values.
         package init(_ settings: MonitorSettings = MonitorSettings()) {
-            self.askFor = settings.askFor
+            self.approvalTimeout = settings.approvalTimeout
             self.cooldown = settings.cooldown
             self.concurrentRuns = settings.concurrentRuns
             self.panicThreshold = settings.panicThreshold
@@ -392,8 +392,8 @@ extension Scenario {
         settings.timeout = self.monitors.timeout
         settings.downAfter = self.monitors.downAfter
         settings.upAfter = self.monitors.upAfter
-        settings.askFrom = watch.askFrom
-        settings.askFor = watch.askFor
+        settings.entryApprovers = watch.entryApprovers
+        settings.approvalTimeout = watch.approvalTimeout
         settings.cooldown = watch.cooldown
         settings.concurrentRuns = watch.concurrentRuns
         settings.panicThreshold = watch.panicThreshold

@@ -69,7 +69,7 @@ package struct ScenarioFields {
     /// `finish` then reports it, so that one mistake gives one message.
     package func isMisspelt(_ key: String) -> Bool {
         self.pairs.contains {
-            !self.table.contains($0.key.text) && DidYouMean.slip(for: $0.key.text, among: [key]) != nil
+            !self.table.contains($0.key.text) && DidYouMean.typo(for: $0.key.text, among: [key]) != nil
         }
     }
 
@@ -84,7 +84,7 @@ package struct ScenarioFields {
     /// Reports only the misspellings of these keys, for mappings whose other keys depend on them.
     package func finish(onlyMisspellingsOf keys: [String]) {
         for pair in self.pairs where !self.table.contains(pair.key.text) {
-            if DidYouMean.slip(for: pair.key.text, among: keys) != nil {
+            if DidYouMean.typo(for: pair.key.text, among: keys) != nil {
                 self.mistakes.report(
                     .scenarioUnknownKey(pair.key.text, in: self.what, at: pair.key.span, known: keys)
                 )

@@ -18,7 +18,7 @@ extension ScenarioReader {
 
     private static let commandEntry = "an entry of 'commands'"
 
-    func mishap(_ node: YAMLNode, _ nodes: [NodeName]) -> Scenario.CommandOverride? {
+    func commandOverride(_ node: YAMLNode, _ nodes: [NodeName]) -> Scenario.CommandOverride? {
         guard let fields = ScenarioFields(node, what: Self.commandEntry, keys: .commandResult, self.mistakes) else {
             return nil
         }
@@ -35,12 +35,18 @@ extension ScenarioReader {
         guard let (kind, times) = self.ending(ofCommand: node, fields) else {
             return nil
         }
-        var mishap = Scenario.CommandOverride(verb: verb.rawValue, step: step, nodes: targets, kind: kind, times: times)
-        mishap.chance = chance
-        mishap.conditions = conditions
-        mishap.attempt = attempt.map { Int($0) }
-        mishap.stdout = stdout ?? ""
-        return mishap
+        var commandOverride = Scenario.CommandOverride(
+            verb: verb.rawValue,
+            step: step,
+            nodes: targets,
+            kind: kind,
+            times: times
+        )
+        commandOverride.chance = chance
+        commandOverride.conditions = conditions
+        commandOverride.attempt = attempt.map { Int($0) }
+        commandOverride.stdout = stdout ?? ""
+        return commandOverride
     }
 
     private func targets(ofCommand node: YAMLNode, _ fields: ScenarioFields, _ nodes: [NodeName]) -> [NodeName] {

@@ -54,7 +54,7 @@ extension ScenarioReader {
         guard let fields = ScenarioFields(node, what: "'ask'", keys: .simulatedAsk, self.mistakes) else {
             return
         }
-        watch.askFrom = (fields.texts("from") ?? []).compactMap { text, span in
+        watch.entryApprovers = (fields.texts("from") ?? []).compactMap { text, span in
             guard let approver = Approver(text: text) else {
                 let known = ["role:NAME", "person:NAME"]
                 self.mistakes.report(.scenarioUnknownWord(text, for: "from", at: span, known: known))
@@ -62,7 +62,7 @@ extension ScenarioReader {
             }
             return approver
         }
-        watch.askFor = fields.limitedDuration("timeout") ?? watch.askFor
+        watch.approvalTimeout = fields.limitedDuration("timeout") ?? watch.approvalTimeout
         fields.finish()
     }
 

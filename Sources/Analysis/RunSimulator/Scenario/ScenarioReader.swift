@@ -75,7 +75,7 @@ package struct ScenarioReader {
         scenario.faults = fields.elements("timeline").flatMap { self.faults($0, cluster) }.sorted { $0.at < $1.at }
         scenario.durations = fields.take("durations").map(self.durations) ?? scenario.durations
         scenario.people = fields.named("people").compactMap(self.person).sorted { $0.name < $1.name }
-        scenario.mishaps = fields.elements("commands").compactMap { self.mishap($0, nodes) }
+        scenario.commandOverrides = fields.elements("commands").compactMap { self.commandOverride($0, nodes) }
         scenario.answers = self.answers(fields.elements("answers"), nodes)
         let scripts = fields.named("scripts")
         scenario.scripts = scripts.compactMap { self.script($0, fields) }
@@ -90,7 +90,7 @@ package struct ScenarioReader {
         }
         scenario.until = fields.limitedDuration("until") ?? scenario.until
         if !self.mistakes.diagnostics.hasErrors {
-            self.checkWorld(scenario, root)
+            self.checkCluster(scenario, root)
         }
         return scenario
     }

@@ -8,8 +8,9 @@ import RunbookSource
 extension Simulation {
     func emptySelections() -> [Diagnostic] {
         self.plan.selections.compactMap { selection in
-            guard let role = selection.role, !self.world.inventory.nodes.contains(where: { $0.roles.contains(role) }),
-                !self.plan.reckonsWithNone(of: selection.name)
+            guard let role = selection.role,
+                !self.clusterState.inventory.nodes.contains(where: { $0.roles.contains(role) }),
+                !self.plan.handlesEmpty(of: selection.name)
             else {
                 return nil
             }
@@ -20,7 +21,7 @@ extension Simulation {
 
 extension Plan {
     /// Whether a condition tests the selection for emptiness, so that an empty one is expected.
-    fileprivate func reckonsWithNone(of selection: String) -> Bool {
+    fileprivate func handlesEmpty(of selection: String) -> Bool {
         let conditions = self.states.flatMap { _, state -> [Expression] in
             guard case .choose(let action) = state.action else {
                 return [state.when, state.require].compactMap { $0 }

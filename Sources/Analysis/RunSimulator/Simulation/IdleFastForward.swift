@@ -8,13 +8,13 @@ import RunVocabulary
 
 /// Detects when the monitors' results have stopped changing, so that rounds can be skipped.
 struct IdleFastForward: Sendable {
-    private struct Sight: Sendable {
+    private struct Snapshot: Sendable {
         var facts: [String: Fact]
         var health: Fact?
     }
 
     /// The last results, by ``MonitoredNodes`` index.
-    private var last: [Int: Sight] = [:]
+    private var last: [Int: Snapshot] = [:]
     private var hasChanged = false
     /// The number of consecutive rounds in which no result changed.
     private(set) var rounds = 0
@@ -22,14 +22,14 @@ struct IdleFastForward: Sendable {
     /// Records a probe result and the node's health.
     mutating func see(_ place: Int, _ facts: [String: Fact], _ health: Fact?) {
         guard let last = self.last[place], last.health == health, last.facts == facts else {
-            self.last[place] = Sight(facts: facts, health: health)
+            self.last[place] = Snapshot(facts: facts, health: health)
             self.hasChanged = true
             return
         }
     }
 
     /// Records a change in the cluster, after which earlier results no longer predict the next.
-    mutating func isDisturbed() {
+    mutating func recordChange() {
         self.hasChanged = true
     }
 
@@ -52,23 +52,23 @@ extension Simulation {
     /// nothing else.
     var skippedRounds: Int64 {
         let monitors = self.scenario.monitors
-        guard self.skipsQuietTime, self.machine == nil, self.quiet.rounds > max(monitors.downAfter, monitors.upAfter),
+        guard self.skipsIdleRounds, self.machine == nil, self.quiet.rounds > max(monitors.downAfter, monitors.upAfter),
             self.scenario.durations.probe.range.upperBound < monitors.every,
             self.watches.allSatisfy({ $0.wakeAt == nil && !$0.trigger.readsTime })
         else {
             return 0
         }
-        let isLooking = self.queue.nextMoment { if case .monitored = $0 { true } else { false } } != nil
-        guard !isLooking else {
+        let isProbing = self.queue.nextMoment { if case .monitored = $0 { true } else { false } } != nil
+        guard !isProbing else {
             return 0
         }
         let limit = Instant(milliseconds: self.scenario.until.count)
-        let next = [self.queue.nextMoment, self.world.nextMoment, limit].compactMap { $0 }.min() ?? limit
+        let next = [self.queue.nextMoment, self.clusterState.nextMoment, limit].compactMap { $0 }.min() ?? limit
         return max(0, next.elapsed(since: self.now).count / monitors.every.count - Self.driven)
     }
 
     /// Consumes the random numbers that the skipped probes would have drawn, so that later draws are unaffected.
-    mutating func passOver(_ rounds: Int64) {
+    mutating func skipRounds(_ rounds: Int64) {
         if self.scenario.durations.probe.isDrawn {
             self.generator.skip(UInt64(rounds) * UInt64(self.monitored.names.count))
         }

@@ -8,7 +8,7 @@ import RunVocabulary
 ///
 /// The results are recomputed only when the cluster has changed.
 struct MonitoredNodes: Sendable {
-    struct Sight: Sendable {
+    struct Snapshot: Sendable {
         /// Whether the probe times out.
         let isSilent: Bool
         let facts: [String: Fact]
@@ -16,13 +16,13 @@ struct MonitoredNodes: Sendable {
 
     let names: [NodeName]
     private let places: [NodeName: Int]
-    private var sights: [Sight?]
+    private var snapshots: [Snapshot?]
     private var revision = 0
 
     init(_ inventory: Inventory) {
         self.names = inventory.nodes.filter { $0.monitor != nil }.map(\.name)
         self.places = Dictionary(self.names.enumerated().map { ($1, $0) }) { first, _ in first }
-        self.sights = Array(repeating: nil, count: self.names.count)
+        self.snapshots = Array(repeating: nil, count: self.names.count)
     }
 
     func place(of node: NodeName) -> Int? {
@@ -32,22 +32,22 @@ struct MonitoredNodes: Sendable {
     /// Returns a node's probe result.
     ///
     /// `world` is `inout` only to avoid a copy, and is not changed.
-    mutating func sight(of place: Int, in world: inout SimulatedCluster) -> Sight {
-        if self.revision != world.revision {
-            self.revision = world.revision
-            self.sights = Array(repeating: nil, count: self.names.count)
+    mutating func snapshot(of place: Int, in clusterState: inout SimulatedCluster) -> Snapshot {
+        if self.revision != clusterState.revision {
+            self.revision = clusterState.revision
+            self.snapshots = Array(repeating: nil, count: self.names.count)
         }
-        if let sight = self.sights[place] {
-            return sight
+        if let snapshot = self.snapshots[place] {
+            return snapshot
         }
         // The scenario's scripted answers never match monitor probes, so nothing here changes with time alone.
         let name = self.names[place]
-        let isSilent = world.areMonitorsSilent(of: name)
-        let sight = Sight(
+        let isSilent = clusterState.areMonitorsSilent(of: name)
+        let snapshot = Snapshot(
             isSilent: isSilent,
-            facts: isSilent ? SimulatedProcess.silence : world.observedFacts(of: name)
+            facts: isSilent ? SimulatedProcess.silence : clusterState.observedFacts(of: name)
         )
-        self.sights[place] = sight
-        return sight
+        self.snapshots[place] = snapshot
+        return snapshot
     }
 }

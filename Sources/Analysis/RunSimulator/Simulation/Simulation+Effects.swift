@@ -18,7 +18,7 @@ extension Simulation {
         case .stop(let effect): self.stop(effect)
         case .openGate(let gate): self.open(gate)
         case .closeGate(let step): self.gates[step] = nil
-        case .tell(let notice): self.tell(notice)
+        case .notify(let notice): self.notify(notice)
         case .note(let note): self.record(note)
         case .finish(let outcome, let reason):
             // A successful run may still hold the reason for an earlier branch, which is not the reason for its
@@ -47,51 +47,56 @@ extension Simulation {
             self.queue.add(.ends(act.effect), at: self.now)
             return
         }
-        if act.effectClass.changesTheWorld {
+        if act.effectClass.isMutating {
             self.watch?.hasActed = true
         }
         self.trace(.sent(act.step, act.target, act.summary))
         self.note(.act, step: act.step, target: act.target, act.line)
-        let performance = self.world.send(act)
+        let performance = self.clusterState.send(act)
         if !performance.assumedFields.isEmpty, !act.step.text.hasPrefix("undo/") {
             self.assumedFields[act.step.stepName, default: []].formUnion(performance.assumedFields)
         }
-        var underWay = RunningAction(act: act, ticket: ticket, report: performance.report, happens: performance.happens)
+        var inProgress = RunningAction(
+            act: act,
+            ticket: ticket,
+            report: performance.report,
+            happens: performance.happens
+        )
         var length = performance.length ?? act.timeout
         if length >= act.timeout, performance.length.map({ $0 > act.timeout }) ?? true {
             length = act.timeout
-            underWay.report = CommandReport(.timedOut)
-            underWay.happens = false
+            inProgress.report = CommandReport(.timedOut)
+            inProgress.happens = false
         }
-        self.acts[act.effect] = underWay
+        self.acts[act.effect] = inProgress
         self.queue.add(.ends(act.effect), at: self.now + length)
     }
 
     mutating func end(_ effect: EffectID) {
-        guard let underWay = self.acts.removeValue(forKey: effect) else {
+        guard let inProgress = self.acts.removeValue(forKey: effect) else {
             return
         }
-        if underWay.happens {
-            self.world.complete(underWay.act)
+        if inProgress.happens {
+            self.clusterState.complete(inProgress.act)
         }
-        var report = underWay.report
-        if let target = underWay.act.target, underWay.act.effectClass.changesTheWorld, !report.wasNeverSent,
-            self.world.isCut(target)
+        var report = inProgress.report
+        if let target = inProgress.act.target, inProgress.act.effectClass.isMutating, !report.wasNeverSent,
+            self.clusterState.isCut(target)
         {
             report = CommandReport(.inDoubt(reason: "the connection to \(target) broke"))
         }
-        self.release(underWay.ticket, wasSent: !report.wasNeverSent)
+        self.release(inProgress.ticket, wasSent: !report.wasNeverSent)
         self.handle(.ended(effect, report, at: self.now))
     }
 
     private mutating func stop(_ effect: EffectID) {
         // A refused action is about to end by itself, and must not count as sent.
-        guard var underWay = self.acts[effect], !underWay.isRefused else {
+        guard var inProgress = self.acts[effect], !inProgress.isRefused else {
             return
         }
-        underWay.report = CommandReport(.stopped)
-        underWay.happens = false
-        self.acts[effect] = underWay
+        inProgress.report = CommandReport(.stopped)
+        inProgress.happens = false
+        self.acts[effect] = inProgress
         let moment = self.now + min(self.generator.length(in: self.scenario.durations.command), PlanPreview.stopping)
         self.queue.add(.ends(effect), at: moment)
     }
@@ -126,13 +131,13 @@ extension Simulation {
         self.handle(.voted(step, vote, at: self.now))
     }
 
-    private mutating func tell(_ notice: Notice) {
+    private mutating func notify(_ notice: Notice) {
         let channels = notice.channels.joined(separator: ", ")
-        self.trace(.told(notice.channels, notice.severity, notice.message))
+        self.trace(.notified(notice.channels, notice.severity, notice.message))
         self.note(.notice, step: notice.step, "\(notice.severity.rawValue) to \(channels): \(notice.message)")
         self.queue.add(
-            .told(notice),
-            at: self.now + min(self.generator.length(in: self.scenario.durations.notice), Notice.longestDelivery)
+            .notified(notice),
+            at: self.now + min(self.generator.length(in: self.scenario.durations.notice), Notice.maxDeliveryTime)
         )
     }
 

@@ -12,7 +12,7 @@ extension Simulation {
     func makeAdmission(for binding: RunBinding) -> Admission {
         // Without a simulated daemon there is no entry gate, so a mass-failure runbook is simulated as if it had been
         // approved.
-        let isAgreed = binding.plan.isForMassFailure && (self.watch == nil || binding.plan.asksWhetherToBegin)
+        let isAgreed = binding.plan.isForMassFailure && (self.watch == nil || binding.plan.hasEntryGate)
         return Admission(
             binding,
             isUnattended: self.scenario.start == .onTrigger && !isAgreed,
@@ -22,7 +22,7 @@ extension Simulation {
 
     /// Announces an action, and returns its ticket with the reason why it is refused, if it is.
     mutating func admit(_ act: Action) -> (ticket: ChangeLedger.Ticket, refusal: String?) {
-        var ticket = self.ledger.announce(act, in: self.world.inventory, at: self.now)
+        var ticket = self.ledger.announce(act, in: self.clusterState.inventory, at: self.now)
         guard self.scenario.guardRails.areApplied else {
             return (ticket, nil)
         }
@@ -38,7 +38,7 @@ extension Simulation {
         if let since = self.scenario.guardRails.freezeAt.map({ Instant(milliseconds: $0.count) }), since <= self.now {
             evidence.freeze = Freeze(by: "an operator", because: "set by the scenario", since: since).refusal
         }
-        evidence.blindness = self.watch?.machine.blindness
+        evidence.connectivityProblem = self.watch?.machine.connectivityProblem
         let refusal = admission.admit(&ticket, given: evidence, ledger: &self.ledger)
         return (ticket, refusal)
     }
@@ -55,18 +55,18 @@ extension Simulation {
         for (role, voters) in checks.voters {
             observations.voters[role] = role.voterQuestion.map { self.reports($0, of: voters) }
         }
-        observations.ports = self.reports(Admission.Checks.portQuestion, of: checks.ports)
+        observations.ports = self.reports(Admission.Checks.portProbe, of: checks.ports)
         observations.monitored = checks.monitored.map {
-            ProbeReport(target: $0, facts: self.world.observedFacts(of: $0))
+            ProbeReport(target: $0, facts: self.clusterState.observedFacts(of: $0))
         }
         for broker in checks.brokers {
-            observations.partitionsKept[broker] = self.world.partitionsKept(by: broker)
-            self.world.receive(.kafka([.metadata, .replication]), at: broker)
+            observations.partitionsKept[broker] = self.clusterState.partitionsKept(by: broker)
+            self.clusterState.receive(.kafka([.metadata, .replication]), at: broker)
         }
         return observations
     }
 
     private func reports(_ question: ProbeRequest.Question, of nodes: [NodeName]) -> [ProbeReport] {
-        nodes.map { ProbeReport(target: $0, facts: self.world.facts(of: $0, asking: question)) }
+        nodes.map { ProbeReport(target: $0, facts: self.clusterState.facts(of: $0, asking: question)) }
     }
 }

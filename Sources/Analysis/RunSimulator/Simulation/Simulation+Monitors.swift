@@ -14,7 +14,7 @@ extension Simulation {
         self.quiet.roundBegins()
         let skipped = self.skippedRounds
         if skipped > 0 {
-            self.passOver(skipped)
+            self.skipRounds(skipped)
             return
         }
         for place in self.monitored.names.indices {
@@ -26,26 +26,26 @@ extension Simulation {
     mutating func finishMonitoring(_ place: Int, isSilent: Bool) {
         var facts = SimulatedProcess.silence
         if !isSilent {
-            let sight = self.monitored.sight(of: place, in: &self.world)
-            guard !sight.isSilent else {
+            let snapshot = self.monitored.snapshot(of: place, in: &self.clusterState)
+            guard !snapshot.isSilent else {
                 self.queue.add(.monitored(place, silent: true), at: self.now + self.scenario.monitors.timeout)
                 return
             }
-            facts = sight.facts
+            facts = snapshot.facts
         }
         if self.watch == nil {
             self.see(place, facts)
         } else {
-            self.tellWatch(ofLookAt: place, facts)
+            self.reportToMonitor(ofProbeAt: place, facts)
         }
     }
 
     private mutating func see(_ place: Int, _ facts: [String: Fact]) {
         let node = self.monitored.names[place]
-        let (opinion, news) = self.monitor.see(node, facts)
-        if let news {
-            let isHalfAlive = news == .down && facts["answered"] == .bool(true)
-            self.note(.monitor, target: node, isHalfAlive ? "responds but is not serving" : news.text)
+        let (opinion, change) = self.monitor.see(node, facts)
+        if let change {
+            let isHalfAlive = change == .down && facts["answered"] == .bool(true)
+            self.note(.monitor, target: node, isHalfAlive ? "responds but is not serving" : change.text)
         }
         let health = opinion?.fact
         self.quiet.see(place, facts, health)

@@ -9,10 +9,10 @@ import RunVocabulary
 extension Simulation {
     /// The step that runs this ssh probe, if `commands` may give its output.
     func probingStep(asking question: ProbeRequest.Question) -> StepName? {
-        guard case .ssh(let words) = question, !self.scenario.mishaps.isEmpty else {
+        guard case .ssh(let words) = question, !self.scenario.commandOverrides.isEmpty else {
             return nil
         }
-        let active = Set((self.machine?.stepsUnderWay ?? []).map(\.stepName))
+        let active = Set((self.machine?.runningSteps ?? []).map(\.stepName))
         let asked = Scenario.Answer.Question.ssh(Scenario.Answer.Question.named(words).compactMap { $0 })
         return self.plan.states.first { _, state in
             active.contains(state.step) && (state.action.sshProbe.map(asked.mayFit) ?? false)

@@ -33,13 +33,13 @@ package struct Simulation {
         indirect case sent(Scenario.SentAlert)
         /// A monitor probe of the node at this ``MonitoredNodes`` index.
         case monitored(Int, silent: Bool)
-        case looked(RequestID, NodeName)
+        case healthChecked(RequestID, NodeName)
         case silence(RequestID, NodeName)
         case answered(RequestID)
         indirect case begins(Action)
         case ends(EffectID)
         indirect case votes(StepKey, Scenario.Person)
-        indirect case told(Notice)
+        indirect case notified(Notice)
     }
 
     /// The maximum number of events, far above what a six-hour wait with one probe per second needs.
@@ -51,13 +51,13 @@ package struct Simulation {
     private static let pace: Int64 = 20
     /// The maximum number of changes while the cluster settles, which exceeds the starts, elections and catch-ups of a
     /// thousand nodes.
-    private static let restLimit = 10_000
+    private static let settleLimit = 10_000
 
     let plan: Plan
     let scenario: Scenario
     let seed: UInt64
     let parameters: [String: Fact]
-    var world: SimulatedCluster
+    var clusterState: SimulatedCluster
     /// The generator for approvers, network delays and monitors.
     ///
     /// It is separate from the cluster's, so that more probes do not change the cluster's behaviour.
@@ -78,11 +78,11 @@ package struct Simulation {
     /// The simulated daemon, if the scenario has one.
     var watch: SimulatedDaemon?
     /// Whether idle monitoring rounds are skipped.
-    var skipsQuietTime = true
+    var skipsIdleRounds = true
     var quiet = IdleFastForward()
     var admission: Admission?
     var ledger = ChangeLedger()
-    var looks: [RequestID: Look] = [:]
+    var healthChecks: [RequestID: HealthCheck] = [:]
     var acts: [EffectID: RunningAction] = [:]
     var gates: [StepKey: Gate] = [:]
     var timeline: [TimelineEntry] = []
@@ -102,10 +102,10 @@ package struct Simulation {
     /// The client impact.
     ///
     /// It is measured only on request, because it scans every partition after each event.
-    private var toll: ClientImpact?
+    private var impact: ClientImpact?
 
     /// A probe that is waiting for answers.
-    struct Look: Sendable {
+    struct HealthCheck: Sendable {
         let order: ProbeRequest
         let isObservation: Bool
         let began: Instant
@@ -128,9 +128,9 @@ package struct Simulation {
         self.scenario = scenario
         self.seed = seed
         self.parameters = parameters
-        self.world = SimulatedCluster(scenario, seed: seed)
+        self.clusterState = SimulatedCluster(scenario, seed: seed)
         self.generator = SplitMix64(seed: ~seed)
-        self.monitored = MonitoredNodes(self.world.inventory)
+        self.monitored = MonitoredNodes(self.clusterState.inventory)
         self.monitor = HealthModel(downAfter: scenario.monitors.downAfter, upAfter: scenario.monitors.upAfter)
     }
 
@@ -146,22 +146,22 @@ package struct Simulation {
         seed: UInt64,
         given: [String: String] = [:],
         countsToll: Bool = false,
-        skipsQuietTime: Bool = true
+        skipsIdleRounds: Bool = true
     ) -> (result: SimulationResult?, diagnostics: [Diagnostic]) {
         var (prepared, diagnostics) = self.prepare(plan, in: scenario, seed: seed, given: given)
-        guard var rehearsal = prepared.take() else {
+        guard var simulation = prepared.take() else {
             return (nil, diagnostics)
         }
-        rehearsal.toll = countsToll ? ClientImpact() : nil
-        rehearsal.skipsQuietTime = skipsQuietTime
-        rehearsal.walk()
-        rehearsal.comeToRest()
-        diagnostics += rehearsal.problem.map { [$0] } ?? []
-        return (rehearsal.result, diagnostics)
+        simulation.impact = countsToll ? ClientImpact() : nil
+        simulation.skipsIdleRounds = skipsIdleRounds
+        simulation.walk()
+        simulation.settleCluster()
+        diagnostics += simulation.problem.map { [$0] } ?? []
+        return (simulation.result, diagnostics)
     }
 
     /// Returns the mismatches between a scenario and a plan, without simulating.
-    package static func misfits(of scenario: Scenario, with plan: Plan) -> [Diagnostic] {
+    package static func mismatches(of scenario: Scenario, with plan: Plan) -> [Diagnostic] {
         self.prepare(plan, in: scenario, seed: 1, given: [:]).diagnostics
     }
 
@@ -173,7 +173,7 @@ package struct Simulation {
         in scenario: Scenario,
         seed: UInt64,
         given: [String: String]
-    ) -> (rehearsal: Simulation?, diagnostics: [Diagnostic]) {
+    ) -> (simulation: Simulation?, diagnostics: [Diagnostic]) {
         let (parameters, diagnostics) = SimulationParameters.resolve(plan, scenario, given: given)
         guard let parameters else {
             return (nil, diagnostics)
@@ -183,9 +183,9 @@ package struct Simulation {
         if scenario.start == .onTrigger, !hasTrigger {
             return (nil, diagnostics + [.noTrigger(plan.runbook, at: scenario.span)])
         }
-        let rehearsal = Simulation(plan: plan, scenario: scenario, seed: seed, parameters: parameters)
-        let others = rehearsal.emptySelections() + rehearsal.unaskedAnswers() + rehearsal.strayMishaps()
-        return (rehearsal, diagnostics + others)
+        let simulation = Simulation(plan: plan, scenario: scenario, seed: seed, parameters: parameters)
+        let others = simulation.emptySelections() + simulation.unaskedAnswers() + simulation.strayMishaps()
+        return (simulation, diagnostics + others)
     }
 
     // MARK: Advancing time
@@ -193,7 +193,7 @@ package struct Simulation {
     private mutating func walk() {
         self.prepare()
         let limit = Instant(milliseconds: self.scenario.until.count)
-        let pace = Self.pace * Int64(max(1, self.world.inventory.nodes.count))
+        let pace = Self.pace * Int64(max(1, self.clusterState.inventory.nodes.count))
         var events = 0
         while self.ending == nil, !self.isRunaway, let moment = self.nextMoment(), moment <= limit {
             events += 1
@@ -209,15 +209,15 @@ package struct Simulation {
     }
 
     /// Lets the cluster settle after the run, because the run's effects may show only then.
-    private mutating func comeToRest() {
+    private mutating func settleCluster() {
         var notes: [SimulatedCluster.Note] = []
-        for _ in 0..<Self.restLimit {
-            guard let moment = self.world.nextMoment else {
+        for _ in 0..<Self.settleLimit {
+            guard let moment = self.clusterState.nextMoment else {
                 break
             }
-            self.world.advance(to: moment)
-            self.toll?.take(self.world, at: moment)
-            notes += self.world.takeNotes()
+            self.clusterState.advance(to: moment)
+            self.impact?.take(self.clusterState, at: moment)
+            notes += self.clusterState.takeNotes()
         }
         // The timeline omits the details of settling, unless they include harm.
         if notes.contains(where: \.isHarm) {
@@ -231,7 +231,7 @@ package struct Simulation {
     private mutating func nextMoment() -> Instant? {
         var soonest = Soonest()
         soonest.add(self.queue.nextMoment)
-        soonest.add(self.world.queue.nextMoment)
+        soonest.add(self.clusterState.queue.nextMoment)
         soonest.add(self.runWakesAt)
         for index in self.watches.indices {
             soonest.add(self.watches[index].wakeAt)
@@ -243,14 +243,14 @@ package struct Simulation {
     ///
     /// The cluster's own changes come first, then the queued events, then the machine's timer.
     private mutating func step() {
-        if let moment = self.world.queue.nextMoment, moment <= self.now {
-            self.world.advance(to: self.now)
-            self.quiet.isDisturbed()
-            self.recordWorld()
+        if let moment = self.clusterState.queue.nextMoment, moment <= self.now {
+            self.clusterState.advance(to: self.now)
+            self.quiet.recordChange()
+            self.recordClusterEvent()
         } else if let moment = self.queue.nextMoment, moment <= self.now, let due = self.queue.take() {
-            self.world.advance(to: self.now)
+            self.clusterState.advance(to: self.now)
             self.happen(due.event)
-            self.recordWorld()
+            self.recordClusterEvent()
         } else if self.machine != nil {
             self.handle(.clockReached(at: self.now))
         } else {
@@ -259,7 +259,7 @@ package struct Simulation {
     }
 
     private mutating func prepare() {
-        self.note(.world, self.world.summary)
+        self.note(.clusterState, self.clusterState.summary)
         for fault in self.scenario.faults where self.generator.happens(fault.chance) {
             self.queue.add(.fault(fault), at: Instant(milliseconds: self.generator.length(in: fault.when).count))
         }
@@ -275,7 +275,7 @@ package struct Simulation {
                     trigger: trigger,
                     of: self.plan,
                     parameters: self.parameters,
-                    inventory: self.world.inventory.pretendingClusters(of: self.plan),
+                    inventory: self.clusterState.inventory.withPlaceholderClusters(of: self.plan),
                     staleAfter: self.scenario.monitors.staleAfter
                 )
             }
@@ -287,23 +287,23 @@ package struct Simulation {
         switch happening {
         case .fault(let fault):
             self.note(.fault, fault.text)
-            self.world.strike(fault.kind, fault.nodes)
-            self.quiet.isDisturbed()
+            self.clusterState.inject(fault.kind, fault.nodes)
+            self.quiet.recordChange()
         case .start: self.startAlone(because: "the scenario starts \(self.plan.runbook)")
         case .monitorRound: self.beginMonitorRound()
         case .watchWakes(let alarm): self.wakeWatch(alarm)
         case .watchEnds(let run): self.endWatch(afterRun: run)
         case .sent(let alert): self.take(alert)
         case .monitored(let place, let isSilent): self.finishMonitoring(place, isSilent: isSilent)
-        case .looked(let request, let node): self.look(request, at: node)
+        case .healthChecked(let request, let node): self.healthCheck(request, at: node)
         case .silence(let request, let node): self.report(request, node, SimulatedProcess.silence)
-        case .answered(let request): self.finishLook(request)
+        case .answered(let request): self.finishProbe(request)
         case .begins(let act): self.begin(act)
         case .ends(let effect): self.end(effect)
         case .votes(let step, let person): self.vote(at: step, person)
-        case .told(let notice):
+        case .notified(let notice):
             let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
-            self.handle(.told(notice.id, deliveries: deliveries, at: self.now))
+            self.handle(.notified(notice.id, deliveries: deliveries, at: self.now))
         }
     }
 
@@ -322,7 +322,7 @@ package struct Simulation {
             run: run,
             plan: plan,
             parameters: parameters,
-            inventory: self.world.inventory.pretendingClusters(of: plan),
+            inventory: self.clusterState.inventory.withPlaceholderClusters(of: plan),
             requestedBy: "selfheal"
         )
         self.machine = RunMachine(binding: binding)
@@ -344,7 +344,7 @@ package struct Simulation {
             for effect in effects {
                 self.perform(effect)
             }
-            self.tellWatchOfRun()
+            self.reportRunToMonitor()
         } catch {
             preconditionFailure("a rehearsal starts a run once and first: \(error.message)")
         }
@@ -369,14 +369,14 @@ package struct Simulation {
         self.moments.append(SimulationResult.Moment(at: self.now, what: what))
     }
 
-    private mutating func recordWorld() {
-        self.toll?.take(self.world, at: self.now)
-        self.record(self.world.takeNotes())
+    private mutating func recordClusterEvent() {
+        self.impact?.take(self.clusterState, at: self.now)
+        self.record(self.clusterState.takeNotes())
     }
 
     private mutating func record(_ notes: [SimulatedCluster.Note]) {
         for note in notes {
-            self.timeline.append(TimelineEntry(at: note.at, note.isHarm ? .harm : .world, note.text))
+            self.timeline.append(TimelineEntry(at: note.at, note.isHarm ? .harm : .clusterState, note.text))
         }
     }
 
@@ -394,7 +394,7 @@ package struct Simulation {
             runs: self.runs.map { run in
                 run.ending == nil ? .init(startedAt: run.startedAt, endedAt: self.now, ending: self.ending) : run
             },
-            toll: self.toll,
+            impact: self.impact,
             assumptions: self.assumptions
         )
     }
@@ -434,29 +434,29 @@ package struct Simulation {
         let gates = machine.openGates.map { "approval at \($0.gate.step)" }
         let acts = machine.inFlight.map { "\($0.summary) on \($0.target?.text ?? "this machine")" }
         let all = doubts + gates + acts
-        return all.isEmpty ? machine.stepsUnderWay.suffix(1).map { "step \($0)" } : all
+        return all.isEmpty ? machine.runningSteps.suffix(1).map { "step \($0)" } : all
     }
 
     private var problem: Diagnostic? {
         let span = self.scenario.span
         switch self.ending {
         case .unfinished(let waits) where self.isRunaway:
-            return .rehearsalRunsAway(
+            return .simulationRunsAway(
                 self.plan.runbook,
                 after: self.now.elapsed(since: Instant(milliseconds: 0)),
                 waitsFor: waits,
                 at: span
             )
         case .unfinished(let waits):
-            return .rehearsalDoesNotEnd(self.plan.runbook, after: self.scenario.until, waitsFor: waits, at: span)
-        case .notStarted(let reason) where self.plan.autonomy != .observe && self.watch?.isHeldBack != true:
+            return .simulationDoesNotEnd(self.plan.runbook, after: self.scenario.until, waitsFor: waits, at: span)
+        case .notStarted(let reason) where self.plan.autonomy != .observe && self.watch?.isSuppressed != true:
             return .triggerDidNotFire(self.plan.runbook, within: self.scenario.until, why: reason, at: span)
         case .notStarted, .ended, nil: return nil
         }
     }
 
     private func unaskedAnswers() -> [Diagnostic] {
-        Scenario.Answer.strangers(among: self.scenario.answers, to: self.plan).map { answer, asked in
+        Scenario.Answer.unexpectedOnes(among: self.scenario.answers, to: self.plan).map { answer, asked in
             .answerToNothing(answer.question.text, self.plan.runbook, at: answer.span, asked: asked)
         }
     }
@@ -466,15 +466,16 @@ package struct Simulation {
         let states = self.plan.states.map(\.state)
         let commands = states.filter { if case .run = $0.action { true } else { false } }.map(\.step.text)
         let probes = states.filter { $0.action.sshProbe != nil }.map(\.step.text)
-        let mishaps = self.scenario.mishaps.compactMap { mishap -> Diagnostic? in
-            let known = mishap.exit == nil ? commands : commands + probes
-            guard let step = mishap.step, !known.contains(step.value) else {
+        let commandOverrides = self.scenario.commandOverrides.compactMap { commandOverride -> Diagnostic? in
+            let known = commandOverride.exit == nil ? commands : commands + probes
+            guard let step = commandOverride.step, !known.contains(step.value) else {
                 return nil
             }
-            return .mishapOfNoStep(step.value, self.plan.runbook, at: step.span, known: known)
+            return .overrideOfUnknownStep(step.value, self.plan.runbook, at: step.span, known: known)
         }
         let scripts = self.scenario.scripts.map(\.step).filter { !names.contains($0.value) }
-        return mishaps + scripts.map { .scriptOfNoStep($0.value, self.plan.runbook, at: $0.span, known: names) }
+        return commandOverrides
+            + scripts.map { .scriptOfNoStep($0.value, self.plan.runbook, at: $0.span, known: names) }
     }
 }
 

@@ -18,18 +18,18 @@ enum SimulationParameters {
         for (name, span) in asked + given.keys.sorted().map({ ($0, scenario.span) }) where !names.contains(name) {
             let help = DidYouMean.help(for: name, among: names) ?? "available: \(names.joined(separator: ", "))"
             let problem = "runbook '\(plan.runbook)' has no parameter '\(name)'"
-            diagnostics.append(.rehearsalParameter(problem, at: span, help: names.isEmpty ? nil : help))
+            diagnostics.append(.simulationParameter(problem, at: span, help: names.isEmpty ? nil : help))
         }
         var parameters: [String: Fact] = [:]
         for parameter in plan.parameters where parameter.kind != .secret {
             let listed = scenario.parameters.last { $0.name == parameter.name }
             guard let text = given[parameter.name] ?? listed?.text else {
                 parameters[parameter.name] = parameter.defaultValue
-                let isBrought = scenario.start == .onTrigger && plan.everyTriggerGives(parameter.name)
+                let isBrought = scenario.start == .onTrigger && plan.everyTriggerSupplies(parameter.name)
                 if parameter.defaultValue == nil, !isBrought {
                     let problem = "parameter '\(parameter.name)' of '\(plan.runbook)' is missing and has no default"
                     let help = "add it under 'parameters:'"
-                    diagnostics.append(.rehearsalParameter(problem, at: scenario.span, help: help))
+                    diagnostics.append(.simulationParameter(problem, at: scenario.span, help: help))
                 }
                 continue
             }
@@ -38,7 +38,7 @@ enum SimulationParameters {
                 let problem = "'\(text)' is not a valid value for parameter '\(parameter.name)'"
                 let span = given[parameter.name] == nil ? listed?.span : nil
                 let help = "expected \(parameter.kind.example)"
-                diagnostics.append(.rehearsalParameter(problem, at: span ?? scenario.span, help: help))
+                diagnostics.append(.simulationParameter(problem, at: span ?? scenario.span, help: help))
             }
         }
         return (diagnostics.hasErrors ? nil : parameters, diagnostics)

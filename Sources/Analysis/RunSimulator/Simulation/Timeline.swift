@@ -9,7 +9,7 @@ package struct TimelineEntry: Hashable, Sendable {
         /// A fault that the scenario injects.
         case fault
         /// A spontaneous change in the cluster, which the run learns of only by probing.
-        case world
+        case clusterState = "world"
         /// A change that the monitors observe.
         case monitor
         case trigger
@@ -60,8 +60,8 @@ package struct SimulationResult: Hashable, Sendable {
             self.endedAt.elapsed(since: self.startedAt)
         }
 
-        fileprivate var isWell: Bool {
-            if case .ended(let outcome, _) = self.ending { outcome.isWell } else { false }
+        fileprivate var isSuccessful: Bool {
+            if case .ended(let outcome, _) = self.ending { outcome.isSuccessful } else { false }
         }
 
         fileprivate var verdict: String {
@@ -90,7 +90,7 @@ package struct SimulationResult: Hashable, Sendable {
     /// The runs in order.
     package var runs: [Run]
     /// The client impact, or `nil` if it was not measured.
-    package var toll: ClientImpact?
+    package var impact: ClientImpact?
     /// One sentence for each output that a step read and the scenario did not give.
     package var assumptions: [String]
 
@@ -105,7 +105,7 @@ package struct SimulationResult: Hashable, Sendable {
         startedAt: Instant?,
         endedAt: Instant,
         runs: [Run] = [],
-        toll: ClientImpact? = nil,
+        impact: ClientImpact? = nil,
         assumptions: [String] = []
     ) {
         self.scenario = scenario
@@ -118,7 +118,7 @@ package struct SimulationResult: Hashable, Sendable {
         self.startedAt = startedAt
         self.endedAt = endedAt
         self.runs = runs.isEmpty ? startedAt.map { [Run(startedAt: $0, endedAt: endedAt, ending: ending)] } ?? [] : runs
-        self.toll = toll
+        self.impact = impact
         self.assumptions = assumptions
     }
 
@@ -132,9 +132,9 @@ package struct SimulationResult: Hashable, Sendable {
 
     /// Whether every run healed the cluster or found it healthy, no measured outage remains, and no data was lost or
     /// forked.
-    package var isWell: Bool {
-        let isServed = !(self.toll?.endsInOutage ?? false)
-        return !self.runs.isEmpty && self.runs.allSatisfy(\.isWell) && self.harms.isEmpty && isServed
+    package var isSuccessful: Bool {
+        let isServed = !(self.impact?.endsInOutage ?? false)
+        return !self.runs.isEmpty && self.runs.allSatisfy(\.isSuccessful) && self.harms.isEmpty && isServed
     }
 
     /// The duration of the longest run.
@@ -146,7 +146,7 @@ package struct SimulationResult: Hashable, Sendable {
     /// restored.
     package var recovery: Milliseconds {
         let trouble = self.timeline.first { $0.kind == .fault }?.at ?? Instant(milliseconds: 0)
-        return max(self.endedAt, self.toll?.servedSince ?? self.endedAt).elapsed(since: trouble)
+        return max(self.endedAt, self.impact?.servedSince ?? self.endedAt).elapsed(since: trouble)
     }
 }
 
@@ -163,7 +163,7 @@ extension SimulationResult {
             ///
             /// A `nil` target is the engine's own machine.
             case sent(StepKey, NodeName?, String)
-            case told([String], Severity, String)
+            case notified([String], Severity, String)
         }
 
         package var at: Instant
@@ -212,17 +212,17 @@ extension SimulationResult {
 extension SimulationResult {
     /// A description of the outage that remains after the cluster has settled.
     private var outage: String {
-        guard let toll, toll.endsInOutage else {
+        guard let impact, impact.endsInOutage else {
             return ""
         }
-        let partitions = toll.endsOffline == 1 ? "1 partition" : "\(toll.endsOffline) partitions"
-        let parts = [toll.endsLeaderless ? "no quorum" : nil, toll.endsOffline > 0 ? "\(partitions) offline" : nil]
+        let partitions = impact.endsOffline == 1 ? "1 partition" : "\(impact.endsOffline) partitions"
+        let parts = [impact.endsLeaderless ? "no quorum" : nil, impact.endsOffline > 0 ? "\(partitions) offline" : nil]
         return "; the cluster is left with \(parts.compactMap { $0 }.joined(separator: " and "))"
     }
 }
 
 extension RunOutcome {
-    fileprivate var isWell: Bool {
+    fileprivate var isSuccessful: Bool {
         self == .succeeded || self == .notNeeded
     }
 }
@@ -243,7 +243,7 @@ extension TimelineEntry.Kind {
     fileprivate var isMessage: Bool {
         switch self {
         case .gate, .notice, .harm, .end, .fault: true
-        case .world, .monitor, .trigger, .step, .act, .note: false
+        case .clusterState, .monitor, .trigger, .step, .act, .note: false
         }
     }
 
@@ -305,9 +305,9 @@ extension SimulationResult {
         if self.runs.count > 1 {
             members.append(JSONMember("runs", .array(self.runs.map(\.json))))
         }
-        if let toll {
-            members.append(JSONMember("ends_without_quorum", .bool(toll.endsLeaderless)))
-            members.append(JSONMember("ends_offline", .int(Int64(toll.endsOffline))))
+        if let impact {
+            members.append(JSONMember("ends_without_quorum", .bool(impact.endsLeaderless)))
+            members.append(JSONMember("ends_offline", .int(Int64(impact.endsOffline))))
         }
         if case .unfinished(let waits) = self.ending {
             members.append(JSONMember("waits_for", .array(waits.map { .string($0) })))

@@ -29,7 +29,7 @@ extension SimulationStatistics {
 
     private func panel(top: Int) -> [String] {
         let title = "\(self.runbook) in \(self.scenario), \(self.count) simulations"
-        let well = "successful \(Self.share(self.wellCount, of: self.count)), harmful \(self.harmCount)"
+        let well = "successful \(Self.share(self.successCount, of: self.count)), harmful \(self.harmCount)"
         var lines = [
             Self.text(title, x: Self.margin, y: top + 14, "font-weight=\"bold\""),
             Self.text(well, x: Self.margin, y: top + 32),

@@ -12,7 +12,7 @@ extension SimulationStatistics {
     package var text: String {
         var lines = [
             "\(self.runbook) in \(self.scenario), \(self.count) simulations",
-            "successful    \(self.wellCount) (\(Self.share(self.wellCount, of: self.count)))",
+            "successful    \(self.successCount) (\(Self.share(self.successCount, of: self.count)))",
             "harmful       \(self.harmCount)" + (self.firstHarmfulSeed.map { ", first with --seed \($0)" } ?? ""),
         ]
         if let half = self.percentile(50), let most = self.percentile(95), let nearly = self.percentile(99) {
@@ -62,7 +62,7 @@ extension SimulationStatistics {
             JSONMember("runbook", .string(self.runbook)),
             JSONMember("scenario", .string(self.scenario)),
             JSONMember("rehearsals", .int(Int64(self.count))),
-            JSONMember("ended_well", .int(Int64(self.wellCount))),
+            JSONMember("ended_well", .int(Int64(self.successCount))),
             JSONMember("did_harm", .int(Int64(self.harmCount))),
             JSONMember("first_harmful_seed", self.firstHarmfulSeed.map { .string("\($0)") } ?? .null),
             JSONMember("p50_ms", self.percentile(50).map { .int($0.count) } ?? .null),
@@ -94,7 +94,7 @@ extension SimulationStatistics {
         }
         let rows = [
             row("") { $0.runbook }, row("simulations") { "\($0.count)" },
-            row("successful") { Self.share($0.wellCount, of: $0.count) }, row("harmful") { "\($0.harmCount)" },
+            row("successful") { Self.share($0.successCount, of: $0.count) }, row("harmful") { "\($0.harmCount)" },
             row("P50", time(50)), row("P95", time(95)), row("P99", time(99)), row("paths") { "\($0.paths.count)" },
         ]
         let widths = (0..<3).map { column in rows.map { $0[column].count }.max() ?? 0 }

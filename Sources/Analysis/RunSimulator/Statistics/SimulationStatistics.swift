@@ -20,7 +20,7 @@ package struct SimulationStatistics: Hashable, Sendable {
     package let runbook: String
     package private(set) var count = 0
     /// The number of simulations that succeeded without harm or a remaining outage.
-    package private(set) var wellCount = 0
+    package private(set) var successCount = 0
     package private(set) var harmCount = 0
     package private(set) var firstHarmfulSeed: UInt64?
     private var counts: [Path: Int] = [:]
@@ -39,8 +39,8 @@ package struct SimulationStatistics: Hashable, Sendable {
             self.harmCount += 1
             self.firstHarmfulSeed = self.firstHarmfulSeed ?? result.seed
         }
-        if result.isWell {
-            self.wellCount += 1
+        if result.isSuccessful {
+            self.successCount += 1
             self.recoveries.append(result.recovery)
         }
         let path = Path(steps: result.stepNames, ending: result.endingText, count: 0, firstSeed: 0)
@@ -53,7 +53,7 @@ package struct SimulationStatistics: Hashable, Sendable {
     /// The result does not depend on how they were partitioned.
     package mutating func add(_ others: Self) {
         self.count += others.count
-        self.wellCount += others.wellCount
+        self.successCount += others.successCount
         self.harmCount += others.harmCount
         self.firstHarmfulSeed = [self.firstHarmfulSeed, others.firstHarmfulSeed].compactMap { $0 }.min()
         self.recoveries += others.recoveries
@@ -113,6 +113,6 @@ extension SimulationResult {
             case .unfinished: "unfinished"
             }
         }
-        return words.joined(separator: ", ") + (self.toll?.endsInOutage ?? false ? ", with an outage left" : "")
+        return words.joined(separator: ", ") + (self.impact?.endsInOutage ?? false ? ", with an outage left" : "")
     }
 }

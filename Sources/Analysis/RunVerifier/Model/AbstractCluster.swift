@@ -111,7 +111,7 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
     /// For a broker or KRaft controller, whether it is preferred as the controller while it runs.
     ///
     /// It shares the lower bit of `content`.
-    var isFavoured: Bool {
+    var isPreferredController: Bool {
         get { self.field(8, 1) == 1 }
         set { self.set(8, 1, to: newValue ? 1 : 0) }
     }
@@ -176,7 +176,7 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(14, 1, to: newValue ? 1 : 0) }
     }
 
-    var isLively: Bool {
+    var isReachable: Bool {
         self.phase == .up && !self.isCut
     }
 

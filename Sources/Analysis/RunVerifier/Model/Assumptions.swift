@@ -48,12 +48,12 @@ package struct Assumptions: Hashable, Sendable {
 
     /// The limits in the bit layout of ``FaultBudget``.
     var packed: UInt16 {
-        var luck = FaultBudget()
-        luck.faults = UInt8(self.faults)
-        luck.lies = UInt8(self.lies)
-        luck.crashes = UInt8(self.crashes)
-        luck.cancels = UInt8(self.cancels)
-        return luck.packed
+        var budget = FaultBudget()
+        budget.faults = UInt8(self.faults)
+        budget.lies = UInt8(self.lies)
+        budget.crashes = UInt8(self.crashes)
+        budget.cancels = UInt8(self.cancels)
+        return budget.packed
     }
 
     package typealias InitialState = NodeInitialState

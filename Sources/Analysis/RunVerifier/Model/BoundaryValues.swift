@@ -42,7 +42,7 @@ struct BoundaryValues: Sendable {
         let states = binding.plan.states.map(\.state)
         // Make two passes, because in a loop a variable may be read before the step that sets it.
         for state in states + states {
-            self.nameWhatIsGiven(by: state.action)
+            self.recordDefinitions(by: state.action)
         }
         self.comparisons = []
         for expression in states.flatMap({ $0.conditions + $0.lists }) {
@@ -79,7 +79,7 @@ struct BoundaryValues: Sendable {
 
     // MARK: Names
 
-    private mutating func nameWhatIsGiven(by action: PlanAction) {
+    private mutating func recordDefinitions(by action: PlanAction) {
         switch action {
         case .call(let action):
             for argument in action.arguments {

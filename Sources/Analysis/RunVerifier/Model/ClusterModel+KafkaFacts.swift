@@ -29,13 +29,13 @@ extension ClusterModel {
         _ index: Int,
         _ node: NodeState,
         _ asked: [KafkaProbeSpec],
-        _ world: AbstractCluster
+        _ clusterState: AbstractCluster
     ) -> [String: Fact]? {
         let isBroker = self.kinds[index] == .broker
         if self.controllers.contains(index), !isBroker || asked == [.quorum] && !self.has(.omitsCombinedControllers) {
-            return self.controllerFacts(index, node, asked, world)
+            return self.controllerFacts(index, node, asked, clusterState)
         }
-        return isBroker ? self.brokerFacts(index, node, asked, world) : nil
+        return isBroker ? self.brokerFacts(index, node, asked, clusterState) : nil
     }
 
     // MARK: Controllers
@@ -45,43 +45,46 @@ extension ClusterModel {
         self.kinds[index] == .broker ? node.phase != .down : node.phase == .up
     }
 
-    private func voting(_ world: AbstractCluster) -> [Int] {
-        self.controllers.filter { self.runsController($0, world[$0]) && !world[$0].isCut && !world[$0].isIsolated }
+    private func voting(_ clusterState: AbstractCluster) -> [Int] {
+        self.controllers.filter {
+            self.runsController($0, clusterState[$0]) && !clusterState[$0].isCut && !clusterState[$0].isIsolated
+        }
     }
 
     /// The controllers have a leader as long as a majority of them votes.
-    func leadingController(_ world: AbstractCluster) -> Int? {
-        let voting = self.voting(world)
-        return voting.count >= Inventory.quorum(voters: self.controllers.count) ? world.favourite(among: voting) : nil
+    func leadingController(_ clusterState: AbstractCluster) -> Int? {
+        let voting = self.voting(clusterState)
+        return voting.count >= Inventory.quorum(voters: self.controllers.count)
+            ? clusterState.favourite(among: voting) : nil
     }
 
     private func controllerFacts(
         _ index: Int,
         _ node: NodeState,
         _ asked: [KafkaProbeSpec],
-        _ world: AbstractCluster
+        _ clusterState: AbstractCluster
     ) -> [String: Fact] {
         guard self.runsController(index, node) else {
             return Self.refused
         }
-        let leader = self.leadingController(world)
+        let leader = self.leadingController(clusterState)
         if self.has(.dependsOnDescribeQuorum), leader != index {
             return Self.answered("DescribeQuorum: NOT_LEADER_OR_FOLLOWER")
         }
         var facts = Self.answered(leader == nil ? "the controllers have no leader" : "")
         facts["serving"] = .bool(leader != nil)
         facts["controller"] = leader.map { .bool($0 == index) }
-        return asked.contains(.quorum) ? facts.merging(self.quorumFacts(world)) { $1 } : facts
+        return asked.contains(.quorum) ? facts.merging(self.quorumFacts(clusterState)) { $1 } : facts
     }
 
-    private func quorumFacts(_ world: AbstractCluster) -> [String: Fact] {
-        guard let leader = self.leadingController(world) else {
+    private func quorumFacts(_ clusterState: AbstractCluster) -> [String: Fact] {
+        guard let leader = self.leadingController(clusterState) else {
             return [:]
         }
         return [
             "quorum_leader": .int(Int64(self.inventory.nodes[leader].id ?? leader)),
             "quorum_size": .int(Int64(self.controllers.count)),
-            "synced_voters": .int(Int64(self.voting(world).count)),
+            "synced_voters": .int(Int64(self.voting(clusterState).count)),
         ]
     }
 
@@ -91,23 +94,23 @@ extension ClusterModel {
         _ index: Int,
         _ node: NodeState,
         _ asked: [KafkaProbeSpec],
-        _ world: AbstractCluster
+        _ clusterState: AbstractCluster
     ) -> [String: Fact] {
         guard node.phase == .up else {
             return Self.refused
         }
-        let isLeaderless = !self.controllers.isEmpty && !self.hasLeaders(world)
+        let isLeaderless = !self.controllers.isEmpty && !self.hasLeaders(clusterState)
         guard !isLeaderless || !self.has(.dependsOnDescribeQuorum) else {
             return Self.silence
         }
-        let listed = self.site(of: index).filter { world[$0].isListed }
-        let controller = world.favourite(among: listed)
+        let listed = self.site(of: index).filter { clusterState[$0].isListed }
+        let controller = clusterState.favourite(among: listed)
         let others = listed.filter { $0 != index }
         let isConfirmed =
             if self.usesZooKeeper, let controller, controller != index {
-                world[controller].isLively
+                clusterState[controller].isReachable
             } else {
-                others.isEmpty ? !isLeaderless : others.contains { world[$0].isLively }
+                others.isEmpty ? !isLeaderless : others.contains { clusterState[$0].isReachable }
             }
         guard node.isListed, isConfirmed else {
             return Self.answered("no other broker confirms its view of the cluster")
@@ -119,7 +122,7 @@ extension ClusterModel {
         facts["broker_id"] = .int(Int64(self.inventory.nodes[index].id ?? index))
         facts["cluster_id"] = .string(self.inventory.clusterID)
         if asked.contains(.replication) {
-            self.addReplication(of: index, world, to: &facts)
+            self.addReplication(of: index, clusterState, to: &facts)
         }
         if asked.contains(.minISR) {
             let site = self.site(of: index)
@@ -127,11 +130,11 @@ extension ClusterModel {
                 site.contains($0.replicas[0]) && $0.replicas.count > 1
                     && $0.replicas.count <= self.kafka.minInSyncReplicas
             }
-            let isReadable = !self.usesZooKeeper || self.hasLeaders(world)
+            let isReadable = !self.usesZooKeeper || self.hasLeaders(clusterState)
             facts["need_all_replicas"] = isReadable ? .int(Int64(count)) : nil
             facts["problem"] = isReadable ? facts["problem"] : .string(Self.settingsProblem)
         }
-        return asked.contains(.quorum) ? facts.merging(self.quorumFacts(world)) { $1 } : facts
+        return asked.contains(.quorum) ? facts.merging(self.quorumFacts(clusterState)) { $1 } : facts
     }
 
     /// The brokers of its datacenter, which are a cluster of their own.
@@ -140,13 +143,13 @@ extension ClusterModel {
     }
 
     /// Counts partitions by the metadata, which is frozen while there is no quorum.
-    private func addReplication(of broker: Int, _ world: AbstractCluster, to facts: inout [String: Fact]) {
+    private func addReplication(of broker: Int, _ clusterState: AbstractCluster, to facts: inout [String: Fact]) {
         var (lacking, offline, atLeast, under): (Int64, Int64, Int64, Int64) = (0, 0, 0, 0)
         let site = self.site(of: broker)
         for partition in self.partitions where site.contains(partition.replicas[0]) {
             let replicas = partition.replicas.count
             let least = min(self.kafka.minInSyncReplicas, replicas)
-            let inSync = partition.inSync(world).count { partition.isListed($0, world) }
+            let inSync = partition.inSync(clusterState).count { partition.isListed($0, clusterState) }
             lacking += inSync < replicas ? 1 : 0
             offline += inSync == 0 ? 1 : 0
             atLeast += inSync == least && replicas > least ? 1 : 0
@@ -154,15 +157,17 @@ extension ClusterModel {
         }
         facts["under_replicated"] = .int(lacking)
         facts["offline"] = .int(offline)
-        facts["offline_replicas"] = .int(world[broker].hasOfflineDirectory ? 1 : 0)
+        facts["offline_replicas"] = .int(clusterState[broker].hasOfflineDirectory ? 1 : 0)
         let lagging = self.partitions.count { partition in
-            let inSync = partition.inSync(world)
+            let inSync = partition.inSync(clusterState)
             return partition.replicas.contains(broker) && !inSync.contains(broker)
-                && inSync.contains { partition.isListed($0, world) }
+                && inSync.contains { partition.isListed($0, clusterState) }
         }
         facts["lagging_replicas"] = .int(Int64(lagging))
-        let hasQuorum = self.hasLeaders(world)
-        if hasQuorum || self.usesZooKeeper && site.allSatisfy({ !world[$0].isListed || world[$0].isLively }) {
+        let hasQuorum = self.hasLeaders(clusterState)
+        if hasQuorum
+            || self.usesZooKeeper && site.allSatisfy({ !clusterState[$0].isListed || clusterState[$0].isReachable })
+        {
             facts["reassigning"] = .int(0)
         }
         if hasQuorum || !self.usesZooKeeper || lacking == 0 && !self.has(.describesConfigsWithoutQuorum) {
@@ -176,6 +181,6 @@ extension ClusterModel {
 
 extension AbstractCluster {
     fileprivate func favourite(among nodes: [Int]) -> Int? {
-        nodes.first { self[$0].isFavoured } ?? nodes.first
+        nodes.first { self[$0].isPreferredController } ?? nodes.first
     }
 }

@@ -36,7 +36,7 @@ struct ClusterModel: Sendable {
         case catchesUp(Int)
         case sessionExpires(Int)
         /// A full disk has room again, whatever the reason.
-        case getsRoom(Int)
+        case freesDisk(Int)
     }
 
     let inventory: Inventory
@@ -96,170 +96,173 @@ struct ClusterModel: Sendable {
     // MARK: Initial states
 
     /// Returns a steady state for these initial node states, or `nil` if they contradict each other.
-    func world(_ beginnings: [Assumptions.InitialState]) -> AbstractCluster? {
-        var world = AbstractCluster()
-        for (index, beginning) in beginnings.enumerated() {
+    func clusterState(_ initialStates: [Assumptions.InitialState]) -> AbstractCluster? {
+        var clusterState = AbstractCluster()
+        for (index, beginning) in initialStates.enumerated() {
             var node = NodeState()
             node.phase = beginning == .up || beginning == .cut ? .up : .down
             node.isCut = beginning == .cut
             node.holdsData =
-                self.kinds[index] == .member ? beginning != .lost : self.kinds[index] == .host && node.isLively
+                self.kinds[index] == .member ? beginning != .lost : self.kinds[index] == .host && node.isReachable
             if self.kinds[index] == .member, node.holdsData {
                 node.epoch = 1
                 node.content = beginning == .behind ? 1 : NodeState.wholeContent
             }
             if self.kinds[index] == .broker {
-                node.isListed = node.isLively
+                node.isListed = node.isReachable
             }
-            world[index] = node
+            clusterState[index] = node
         }
         for partition in self.partitions {
-            partition.shrink(&world)
-            for broker in self.brokers where [.lost, .behind].contains(beginnings[broker]) {
-                partition.empty(broker, &world)
+            partition.shrink(&clusterState)
+            for broker in self.brokers where [.lost, .behind].contains(initialStates[broker]) {
+                partition.empty(broker, &clusterState)
             }
         }
         // The last write is on a majority, unless disks were lost since.
-        let behind = self.voters.count { beginnings[$0] == .behind }
+        let behind = self.voters.count { initialStates[$0] == .behind }
         guard self.voters.isEmpty || behind <= self.voters.count - self.needed else {
             return nil
         }
-        let electors = self.electors(world)
-        if electors.count >= self.needed, let winner = electors.max(by: { self.vote($0, world) < self.vote($1, world) })
+        let electors = self.electors(clusterState)
+        if electors.count >= self.needed,
+            let winner = electors.max(by: { self.vote($0, clusterState) < self.vote($1, clusterState) })
         {
-            for index in self.members where world[index].isLively {
-                world[index].role = index == winner ? .leading : .following
+            for index in self.members where clusterState[index].isReachable {
+                clusterState[index].role = index == winner ? .leading : .following
             }
         }
-        return world
+        return clusterState
     }
 
     /// Returns one variant for each possible leader, because the leader depends on unknown history.
-    func withEachLeader(_ world: AbstractCluster) -> [AbstractCluster] {
-        guard let leader = self.leader(world) else {
-            return [world]
+    func withEachLeader(_ clusterState: AbstractCluster) -> [AbstractCluster] {
+        guard let leader = self.leader(clusterState) else {
+            return [clusterState]
         }
-        return self.electors(world).reversed().map { other in
-            var world = world
-            world[leader].role = .following
-            world[other].role = .leading
-            return world
+        return self.electors(clusterState).reversed().map { other in
+            var clusterState = clusterState
+            clusterState[leader].role = .following
+            clusterState[other].role = .leading
+            return clusterState
         }
     }
 
     /// Returns one variant for each running node in `nodes` as Kafka's controller.
-    func withEachController(_ world: AbstractCluster, among nodes: [Int]) -> [AbstractCluster] {
-        let others = nodes.filter { world[$0].isLively }.dropFirst().map { other in
-            var world = world
-            world[other].isFavoured = true
-            return world
+    func withEachController(_ clusterState: AbstractCluster, among nodes: [Int]) -> [AbstractCluster] {
+        let others = nodes.filter { clusterState[$0].isReachable }.dropFirst().map { other in
+            var clusterState = clusterState
+            clusterState[other].isPreferredController = true
+            return clusterState
         }
-        return [world] + others
+        return [clusterState] + others
     }
 
     // MARK: Spontaneous progress
 
-    func progress(_ world: AbstractCluster) -> [Progress] {
+    func progress(_ clusterState: AbstractCluster) -> [Progress] {
         var all: [Progress] = []
-        for index in self.kinds.indices where world[index].phase == .starting {
+        for index in self.kinds.indices where clusterState[index].phase == .starting {
             all.append(.starts(index))
         }
-        if let leader = self.leader(world) {
-            for index in self.members where world[index].isLively && world[index].role == .looking {
-                let isAbove = world[index].holdsData && world[index].epoch > world[leader].epoch
+        if let leader = self.leader(clusterState) {
+            for index in self.members where clusterState[index].isReachable && clusterState[index].role == .looking {
+                let isAbove = clusterState[index].holdsData && clusterState[index].epoch > clusterState[leader].epoch
                 if !isAbove {
                     all.append(.joins(index))
                 }
             }
-        } else if self.electors(world).count >= self.needed, !self.voters.isEmpty {
-            let electors = self.electors(world)
-            all += electors.contains { world[$0].isDataForgotten } ? electors.map { .elects($0) } : [.election]
+        } else if self.electors(clusterState).count >= self.needed, !self.voters.isEmpty {
+            let electors = self.electors(clusterState)
+            all += electors.contains { clusterState[$0].isDataAbstracted } ? electors.map { .elects($0) } : [.election]
         }
-        let hasLeaders = self.hasLeaders(world)
+        let hasLeaders = self.hasLeaders(clusterState)
         for index in self.brokers {
-            if hasLeaders, self.partitions.contains(where: { $0.mayCatchUp(index, world) }) {
+            if hasLeaders, self.partitions.contains(where: { $0.mayCatchUp(index, clusterState) }) {
                 all.append(.catchesUp(index))
             }
-            all += world[index].hasStaleSession ? [.sessionExpires(index)] : []
-            all += world[index].isDiskFull ? [.getsRoom(index)] : []
+            all += clusterState[index].hasStaleSession ? [.sessionExpires(index)] : []
+            all += clusterState[index].isDiskFull ? [.freesDisk(index)] : []
         }
         return all
     }
 
-    func happen(_ progress: Progress, in world: inout AbstractCluster) {
+    func happen(_ progress: Progress, in clusterState: inout AbstractCluster) {
         switch progress {
         case .starts(let index):
             // A broker gives up without a quorum, and on a full disk unless that directory is offline.
-            let (node, isBroker) = (world[index], self.kinds[index] == .broker)
-            let mayRun = !isBroker || self.hasLeaders(world) && (!node.isDiskFull || node.hasOfflineDirectory)
-            world[index].phase = mayRun ? .up : .down
-            world[index].isDownByUs = mayRun ? false : node.isDownByUs
+            let (node, isBroker) = (clusterState[index], self.kinds[index] == .broker)
+            let mayRun = !isBroker || self.hasLeaders(clusterState) && (!node.isDiskFull || node.hasOfflineDirectory)
+            clusterState[index].phase = mayRun ? .up : .down
+            clusterState[index].isDownByUs = mayRun ? false : node.isDownByUs
             if isBroker, mayRun, !node.isDiskFull {
-                world[index].hasOfflineDirectory = false
+                clusterState[index].hasOfflineDirectory = false
             }
-        case .sessionExpires(let index): world[index].hasStaleSession = false
-        case .getsRoom(let index): world[index].isDiskFull = false
+        case .sessionExpires(let index): clusterState[index].hasStaleSession = false
+        case .freesDisk(let index): clusterState[index].isDiskFull = false
         case .election:
-            if let winner = self.electors(world).max(by: { self.vote($0, world) < self.vote($1, world) }) {
-                self.elect(winner, &world)
+            if let winner = self.electors(clusterState).max(by: {
+                self.vote($0, clusterState) < self.vote($1, clusterState)
+            }) {
+                self.elect(winner, &clusterState)
             }
-        case .elects(let winner): self.elect(winner, &world)
+        case .elects(let winner): self.elect(winner, &clusterState)
         case .joins(let index):
-            if let leader = self.leader(world) {
-                self.takeOver(from: leader, at: index, &world, byUs: world[leader].isEmptyByUs)
+            if let leader = self.leader(clusterState) {
+                self.takeOver(from: leader, at: index, &clusterState, byUs: clusterState[leader].isEmptyByUs)
             }
         case .catchesUp(let index):
             for partition in self.partitions {
-                partition.catchUp(index, &world)
+                partition.catchUp(index, &clusterState)
             }
         }
-        self.settle(&world)
+        self.settle(&clusterState)
     }
 
-    func leader(_ world: AbstractCluster) -> Int? {
-        self.members.first { world[$0].role == .leading }
+    func leader(_ clusterState: AbstractCluster) -> Int? {
+        self.members.first { clusterState[$0].role == .leading }
     }
 
     /// How many voters follow.
-    func followers(_ world: AbstractCluster) -> Int {
-        self.voters.count { world[$0].role == .following }
+    func followers(_ clusterState: AbstractCluster) -> Int {
+        self.voters.count { clusterState[$0].role == .following }
     }
 
     /// Whether a starting broker can register: its ZooKeeper or KRaft quorum has a leader, or is outside the model.
-    func hasLeaders(_ world: AbstractCluster) -> Bool {
-        (self.members.isEmpty || self.leader(world) != nil)
-            && (self.controllers.isEmpty || self.leadingController(world) != nil)
+    func hasLeaders(_ clusterState: AbstractCluster) -> Bool {
+        (self.members.isEmpty || self.leader(clusterState) != nil)
+            && (self.controllers.isEmpty || self.leadingController(clusterState) != nil)
     }
 
-    private func electors(_ world: AbstractCluster) -> [Int] {
-        self.voters.filter { world[$0].isLively }
+    private func electors(_ clusterState: AbstractCluster) -> [Int] {
+        self.voters.filter { clusterState[$0].isReachable }
     }
 
-    private func vote(_ index: Int, _ world: AbstractCluster) -> Int {
-        let node = world[index]
+    private func vote(_ index: Int, _ clusterState: AbstractCluster) -> Int {
+        let node = clusterState[index]
         return node.holdsData ? (Int(node.epoch) + 1) << 16 | Int(node.content) << 8 | index : index
     }
 
-    private func elect(_ winner: Int, _ world: inout AbstractCluster) {
-        let electors = self.electors(world)
-        let byUs = electors.contains { world[$0].isEmptyByUs }
-        let epoch = (electors.map { world[$0].epoch }.max() ?? 0) + 1
-        if !world[winner].holdsData {
-            let isFork = self.members.contains { world[$0].holdsData && !world[$0].isForked }
-            world[winner].holdsData = true
-            world[winner].isForked = true
-            world[winner].content = 0
-            world[winner].isHarmedByUs = world[winner].isHarmedByUs || isFork && byUs
+    private func elect(_ winner: Int, _ clusterState: inout AbstractCluster) {
+        let electors = self.electors(clusterState)
+        let byUs = electors.contains { clusterState[$0].isEmptyByUs }
+        let epoch = (electors.map { clusterState[$0].epoch }.max() ?? 0) + 1
+        if !clusterState[winner].holdsData {
+            let isFork = self.members.contains { clusterState[$0].holdsData && !clusterState[$0].isForked }
+            clusterState[winner].holdsData = true
+            clusterState[winner].isForked = true
+            clusterState[winner].content = 0
+            clusterState[winner].isHarmedByUs = clusterState[winner].isHarmedByUs || isFork && byUs
         }
-        world[winner].epoch = epoch
-        world[winner].role = .leading
+        clusterState[winner].epoch = epoch
+        clusterState[winner].role = .leading
         for index in electors where index != winner {
-            self.takeOver(from: winner, at: index, &world, byUs: byUs)
+            self.takeOver(from: winner, at: index, &clusterState, byUs: byUs)
         }
     }
 
-    private func takeOver(from leader: Int, at index: Int, _ world: inout AbstractCluster, byUs: Bool) {
-        let (tree, own) = (world[leader], world[index])
+    private func takeOver(from leader: Int, at index: Int, _ clusterState: inout AbstractCluster, byUs: Bool) {
+        let (tree, own) = (clusterState[leader], clusterState[index])
         let isCutBack = own.holdsData && !own.isForked && (tree.isForked || tree.content < own.content)
         var node = own
         node.holdsData = true
@@ -270,41 +273,43 @@ struct ClusterModel: Sendable {
         node.isHarmedByUs = own.isHarmedByUs || isCutBack && byUs
         // A member that has recovered all data no longer counts as emptied by us.
         node.isEmptyByUs = own.isEmptyByUs && (tree.isForked || tree.content < NodeState.wholeContent)
-        world[index] = node
+        clusterState[index] = node
     }
 
     /// Resets the role of members that died, and deposes a leader without a majority.
-    func settle(_ world: inout AbstractCluster) {
-        for index in self.members where !world[index].isLively {
-            world[index].role = .looking
+    func settle(_ clusterState: inout AbstractCluster) {
+        for index in self.members where !clusterState[index].isReachable {
+            clusterState[index].role = .looking
         }
-        let isLed = self.leader(world) != nil
-        if !isLed || self.followers(world) + 1 < self.needed {
+        let isLed = self.leader(clusterState) != nil
+        if !isLed || self.followers(clusterState) + 1 < self.needed {
             for index in self.members {
-                world[index].role = .looking
+                clusterState[index].role = .looking
             }
         }
         // The metadata changes only while there is a quorum.
-        if self.hasLeaders(world) {
+        if self.hasLeaders(clusterState) {
             for index in self.brokers {
-                world[index].isListed = world[index].isLively || world[index].hasStaleSession
+                clusterState[index].isListed = clusterState[index].isReachable || clusterState[index].hasStaleSession
             }
             for partition in self.partitions {
-                partition.shrink(&world)
+                partition.shrink(&clusterState)
             }
         }
         // A controller has caught up as soon as it runs beside one that has the log.
-        if self.controllers.contains(where: { world[$0].isLively && !world[$0].isIsolated && !world[$0].isEmptied }) {
-            for index in self.controllers where self.keepsLog(index) && world[index].isLively {
-                world[index].isEmptied = false
+        if self.controllers.contains(where: {
+            clusterState[$0].isReachable && !clusterState[$0].isIsolated && !clusterState[$0].isEmptied
+        }) {
+            for index in self.controllers where self.keepsLog(index) && clusterState[index].isReachable {
+                clusterState[index].isEmptied = false
             }
         }
     }
 
     // MARK: Injected faults
 
-    func faults(at index: Int, in world: AbstractCluster) -> [Fault] {
-        let node = world[index]
+    func faults(at index: Int, in clusterState: AbstractCluster) -> [Fault] {
+        let node = clusterState[index]
         var all: [Fault] = []
         if node.phase != .down {
             all.append(.dies)
@@ -322,64 +327,67 @@ struct ClusterModel: Sendable {
         return all
     }
 
-    func strike(_ fault: Fault, at index: Int, in world: inout AbstractCluster) {
+    func inject(_ fault: Fault, at index: Int, in clusterState: inout AbstractCluster) {
         switch fault {
         case .dies:
-            if self.kinds[index] == .broker, self.usesZooKeeper, world[index].phase == .up, world[index].isListed {
-                world[index].hasStaleSession = true
+            if self.kinds[index] == .broker, self.usesZooKeeper, clusterState[index].phase == .up,
+                clusterState[index].isListed
+            {
+                clusterState[index].hasStaleSession = true
             }
-            world[index].phase = .down
+            clusterState[index].phase = .down
         case .losesItsData:
-            world[index].phase = .down
-            world[index].empty()
-        case .isCutOff: world[index].isCut = true
-        case .isBack: world[index].isCut = false
-        case .isStartedByOthers: world[index].phase = self.meetsStaleSession(index, world) ? .down : .starting
+            clusterState[index].phase = .down
+            clusterState[index].empty()
+        case .isCutOff: clusterState[index].isCut = true
+        case .isBack: clusterState[index].isCut = false
+        case .isStartedByOthers:
+            clusterState[index].phase = self.meetsStaleSession(index, clusterState) ? .down : .starting
         case .splitsControllers, .joinsControllers:
             for controller in self.controllers {
-                world[controller].isIsolated = fault == .splitsControllers
+                clusterState[controller].isIsolated = fault == .splitsControllers
             }
         }
-        self.settle(&world)
+        self.settle(&clusterState)
     }
 
     // MARK: Our actions
 
-    func complete(_ effect: EffectClass, at index: Int, in world: inout AbstractCluster) {
+    func complete(_ effect: EffectClass, at index: Int, in clusterState: inout AbstractCluster) {
         switch effect {
-        case .starts: self.start(index, &world)
-        case .stops: self.stopByUs(index, &world)
+        case .starts: self.start(index, &clusterState)
+        case .stops: self.stopByUs(index, &clusterState)
         case .restarts:
-            self.stopByUs(index, &world)
-            self.settle(&world)
-            self.start(index, &world)
+            self.stopByUs(index, &clusterState)
+            self.settle(&clusterState)
+            self.start(index, &clusterState)
         case .wipes:
-            let isLast = self.holdsLastCopy(index, world)
-            self.stopByUs(index, &world)
+            let isLast = self.holdsLastCopy(index, clusterState)
+            self.stopByUs(index, &clusterState)
             if self.kinds[index] == .broker {
                 for partition in self.partitions {
-                    partition.empty(index, &world)
+                    partition.empty(index, &clusterState)
                 }
-                world[index].isDiskFull = false
+                clusterState[index].isDiskFull = false
             } else {
-                world[index].empty()
-                world[index].isEmptied = self.keepsLog(index)
+                clusterState[index].empty()
+                clusterState[index].isEmptied = self.keepsLog(index)
             }
-            world[index].isHarmedByUs = world[index].isHarmedByUs || isLast
+            clusterState[index].isHarmedByUs = clusterState[index].isHarmedByUs || isLast
         case .reads, .movesData, .promotes, .fences, .changes: break
         }
-        self.settle(&world)
+        self.settle(&clusterState)
     }
 
     /// Whether its disk holds data that no other disk has.
-    private func holdsLastCopy(_ index: Int, _ world: AbstractCluster) -> Bool {
+    private func holdsLastCopy(_ index: Int, _ clusterState: AbstractCluster) -> Bool {
         switch self.kinds[index] {
         case .member:
-            func holds(_ member: Int) -> Bool { world[member].holdsData && !world[member].isForked }
+            func holds(_ member: Int) -> Bool { clusterState[member].holdsData && !clusterState[member].isForked }
             return holds(index) && !self.members.contains { $0 != index && holds($0) }
-        case .broker: return self.partitions.contains { $0.inSync(world) == [index] }
+        case .broker: return self.partitions.contains { $0.inSync(clusterState) == [index] }
         case .host:
-            return self.keepsLog(index) && self.controllers.allSatisfy { world[$0].isEmptied != ($0 == index) }
+            return self.keepsLog(index) && self.controllers.allSatisfy { clusterState[$0].isEmptied != ($0 == index) }
         }
     }
 
@@ -389,21 +397,21 @@ struct ClusterModel: Sendable {
     }
 
     /// A broker that is started while its previous ZooKeeper session is alive exits.
-    private func meetsStaleSession(_ index: Int, _ world: AbstractCluster) -> Bool {
-        self.kinds[index] == .broker && world[index].hasStaleSession
+    private func meetsStaleSession(_ index: Int, _ clusterState: AbstractCluster) -> Bool {
+        self.kinds[index] == .broker && clusterState[index].hasStaleSession
     }
 
-    private func start(_ index: Int, _ world: inout AbstractCluster) {
-        guard world[index].phase == .down, !self.meetsStaleSession(index, world) else {
+    private func start(_ index: Int, _ clusterState: inout AbstractCluster) {
+        guard clusterState[index].phase == .down, !self.meetsStaleSession(index, clusterState) else {
             return
         }
-        world[index].phase = .starting
-        world[index].isEmptyByUs = self.kinds[index] == .member && !world[index].holdsData
+        clusterState[index].phase = .starting
+        clusterState[index].isEmptyByUs = self.kinds[index] == .member && !clusterState[index].holdsData
     }
 
-    private func stopByUs(_ index: Int, _ world: inout AbstractCluster) {
-        world[index].isDownByUs = world[index].isDownByUs || world[index].phase != .down
-        world[index].phase = .down
+    private func stopByUs(_ index: Int, _ clusterState: inout AbstractCluster) {
+        clusterState[index].isDownByUs = clusterState[index].isDownByUs || clusterState[index].phase != .down
+        clusterState[index].phase = .down
     }
 
     // MARK: Dependencies

@@ -13,7 +13,7 @@ struct ClusterStateTable: Sendable {
         var move: Move
         /// A bit mask of the nodes whose probes can observe it.
         var seenBy: UInt16
-        var world: UInt32
+        var clusterState: UInt32
         /// The index of its violations in ``findings``, or -1 for none.
         var findings: Int32
     }
@@ -33,51 +33,51 @@ struct ClusterStateTable: Sendable {
     }
 
     private struct Completion: Hashable {
-        var world: UInt32
+        var clusterState: UInt32
         var node: UInt16
         var effect: UInt16
     }
 
     private let setting: SearchSetting
-    private var worlds: ContiguousArray<AbstractCluster> = []
+    private var clusterStates: ContiguousArray<AbstractCluster> = []
     private var table = ContiguousArray<UInt32>(repeating: .max, count: 1 << 8)
     private var outlooks: ContiguousArray<Outlook?> = []
     private(set) var changes: ContiguousArray<Change> = []
-    private var completions: [Completion: (world: UInt32, findings: Int32)] = [:]
+    private var completions: [Completion: (clusterState: UInt32, findings: Int32)] = [:]
     private(set) var findings: [[Finding]] = []
     /// The wrong appearances, by node kind and state bits.
-    private var guises: [UInt32: [Appearance]] = [:]
+    private var appearances: [UInt32: [Appearance]] = [:]
     /// The relevance masks, and the reduced cluster states by mask and state number.
-    private var keepings: [RelevanceMask] = [.everything]
-    private var settledWorlds: [ContiguousArray<UInt32>] = [[]]
+    private var relevanceMasks: [RelevanceMask] = [.everything]
+    private var reducedClusterStates: [ContiguousArray<UInt32>] = [[]]
 
     init(_ setting: SearchSetting) {
         self.setting = setting
     }
 
     var count: Int {
-        self.worlds.count
+        self.clusterStates.count
     }
 
     subscript(number: UInt32) -> AbstractCluster {
-        self.worlds[Int(number)]
+        self.clusterStates[Int(number)]
     }
 
-    mutating func number(of world: AbstractCluster) -> UInt32 {
+    mutating func number(of clusterState: AbstractCluster) -> UInt32 {
         let mask = self.table.count - 1
-        var slot = Int(truncatingIfNeeded: world.spread) & mask
+        var slot = Int(truncatingIfNeeded: clusterState.spread) & mask
         while self.table[slot] != .max {
             let number = self.table[slot]
-            if self.worlds[Int(number)] == world {
+            if self.clusterStates[Int(number)] == clusterState {
                 return number
             }
             slot = (slot + 1) & mask
         }
-        let number = UInt32(self.worlds.count)
+        let number = UInt32(self.clusterStates.count)
         self.table[slot] = number
-        self.worlds.append(world)
+        self.clusterStates.append(clusterState)
         self.outlooks.append(nil)
-        if self.worlds.count * 2 >= self.table.count {
+        if self.clusterStates.count * 2 >= self.table.count {
             self.grow()
         }
         return number
@@ -86,8 +86,8 @@ struct ClusterStateTable: Sendable {
     private mutating func grow() {
         self.table = ContiguousArray(repeating: .max, count: self.table.count * 2)
         let mask = self.table.count - 1
-        for (number, world) in self.worlds.enumerated() {
-            var slot = Int(truncatingIfNeeded: world.spread) & mask
+        for (number, clusterState) in self.clusterStates.enumerated() {
+            var slot = Int(truncatingIfNeeded: clusterState.spread) & mask
             while self.table[slot] != .max {
                 slot = (slot + 1) & mask
             }
@@ -100,22 +100,22 @@ struct ClusterStateTable: Sendable {
     /// Returns the ranges in ``changes`` of a state's progress and fault transitions, and a bit mask of the starting
     /// brokers.
     mutating func outlook(of number: UInt32) -> (progress: Range<Int>, faults: Range<Int>, starting: UInt16) {
-        let outlook = self.outlooks[Int(number)] ?? self.lookOut(from: number)
+        let outlook = self.outlooks[Int(number)] ?? self.computeTransitions(from: number)
         let start = Int(outlook.start)
         let middle = start + Int(outlook.progress)
         return (start..<middle, middle..<middle + Int(outlook.faults), outlook.starting)
     }
 
-    private mutating func lookOut(from number: UInt32) -> Outlook {
-        let (rules, world) = (self.setting.rules, self.worlds[Int(number)])
-        var found: [(move: Move, seenBy: UInt16, world: AbstractCluster)] = []
-        for progress in rules.progress(world) {
-            var next = world
+    private mutating func computeTransitions(from number: UInt32) -> Outlook {
+        let (rules, clusterState) = (self.setting.rules, self.clusterStates[Int(number)])
+        var found: [(move: Move, seenBy: UInt16, clusterState: AbstractCluster)] = []
+        for progress in rules.progress(clusterState) {
+            var next = clusterState
             rules.happen(progress, in: &next)
             let seenBy: UInt16 =
                 switch progress {
                 case .starts(let node), .joins(let node), .catchesUp(let node), .sessionExpires(let node),
-                    .getsRoom(let node):
+                    .freesDisk(let node):
                     1 << UInt16(node)
                 case .election, .elects: self.setting.membersMask
                 }
@@ -124,24 +124,24 @@ struct ClusterStateTable: Sendable {
         let progress = found.count
         if self.setting.assumptions.faults > 0 {
             for node in rules.kinds.indices {
-                for fault in rules.faults(at: node, in: world) {
-                    var next = world
-                    rules.strike(fault, at: node, in: &next)
+                for fault in rules.faults(at: node, in: clusterState) {
+                    var next = clusterState
+                    rules.inject(fault, at: node, in: &next)
                     found.append((.fault(fault, node: node), 1 << UInt16(node), next))
                 }
             }
         }
         let start = self.changes.count
         for (move, seenBy, next) in found {
-            let findings = self.note(self.setting.findings(world, next))
-            let change = Change(move: move, seenBy: seenBy, world: self.number(of: next), findings: findings)
+            let findings = self.note(self.setting.findings(clusterState, next))
+            let change = Change(move: move, seenBy: seenBy, clusterState: self.number(of: next), findings: findings)
             self.changes.append(change)
         }
         let outlook = Outlook(
             start: UInt32(start),
             progress: UInt16(progress),
             faults: UInt16(found.count - progress),
-            starting: rules.mask(rules.brokers.filter { world[$0].phase == .starting })
+            starting: rules.mask(rules.brokers.filter { clusterState[$0].phase == .starting })
         )
         self.outlooks[Int(number)] = outlook
         return outlook
@@ -153,16 +153,16 @@ struct ClusterStateTable: Sendable {
         _ effectNumber: UInt16,
         at node: Int,
         in number: UInt32
-    ) -> (world: UInt32, findings: Int32) {
-        let key = Completion(world: number, node: UInt16(node), effect: effectNumber)
+    ) -> (clusterState: UInt32, findings: Int32) {
+        let key = Completion(clusterState: number, node: UInt16(node), effect: effectNumber)
         if let known = self.completions[key] {
             return known
         }
-        let before = self.worlds[Int(number)]
-        var world = before
-        self.setting.rules.complete(effect, at: node, in: &world)
-        let findings = self.note(self.setting.findings(before, world))
-        let result = (self.number(of: world), findings)
+        let before = self.clusterStates[Int(number)]
+        var clusterState = before
+        self.setting.rules.complete(effect, at: node, in: &clusterState)
+        let findings = self.note(self.setting.findings(before, clusterState))
+        let result = (self.number(of: clusterState), findings)
         self.completions[key] = result
         return result
     }
@@ -171,12 +171,12 @@ struct ClusterStateTable: Sendable {
 
     /// Returns the number of a relevance mask.
     mutating func keeping(_ keeping: RelevanceMask) -> Int {
-        if let known = self.keepings.firstIndex(of: keeping) {
+        if let known = self.relevanceMasks.firstIndex(of: keeping) {
             return known
         }
-        self.keepings.append(keeping)
-        self.settledWorlds.append([])
-        return self.keepings.count - 1
+        self.relevanceMasks.append(keeping)
+        self.reducedClusterStates.append([])
+        return self.relevanceMasks.count - 1
     }
 
     /// Returns the cluster state without its irrelevant parts.
@@ -184,20 +184,20 @@ struct ClusterStateTable: Sendable {
         guard keeping != 0 else {
             return number
         }
-        while self.settledWorlds[keeping].count <= Int(number) {
-            self.settledWorlds[keeping].append(.max)
+        while self.reducedClusterStates[keeping].count <= Int(number) {
+            self.reducedClusterStates[keeping].append(.max)
         }
-        let known = self.settledWorlds[keeping][Int(number)]
+        let known = self.reducedClusterStates[keeping][Int(number)]
         guard known == .max else {
             return known
         }
-        let settled = self.number(of: self.settled(self.worlds[Int(number)], keeping))
-        self.settledWorlds[keeping][Int(number)] = settled
+        let settled = self.number(of: self.settled(self.clusterStates[Int(number)], keeping))
+        self.reducedClusterStates[keeping][Int(number)] = settled
         return settled
     }
 
-    func settled(_ world: AbstractCluster, _ keeping: Int) -> AbstractCluster {
-        self.keepings[keeping].settled(world)
+    func settled(_ clusterState: AbstractCluster, _ keeping: Int) -> AbstractCluster {
+        self.relevanceMasks[keeping].settled(clusterState)
     }
 
     private mutating func note(_ findings: [Finding]) -> Int32 {
@@ -209,24 +209,24 @@ struct ClusterStateTable: Sendable {
     }
 
     /// Returns the distinct wrong appearances of a node that differ from its true one.
-    mutating func guises(of node: Int, in number: UInt32) -> [Appearance] {
-        let world = self.worlds[Int(number)]
-        let key = UInt32(node) << 16 | UInt32(world[node].bits)
-        if let known = self.guises[key] {
+    mutating func appearances(of node: Int, in number: UInt32) -> [Appearance] {
+        let clusterState = self.clusterStates[Int(number)]
+        let key = UInt32(node) << 16 | UInt32(clusterState[node].bits)
+        if let known = self.appearances[key] {
             return known
         }
         // Ignore a member's data if no expression reads it.
-        let shown = world[node].isDataForgotten ? ~NodeState.diskBits : .max
-        var seen = [world[node].visible & shown]
+        let shown = clusterState[node].isDataAbstracted ? ~NodeState.diskBits : .max
+        var seen = [clusterState[node].visible & shown]
         var found: [Appearance] = []
-        for (place, guise) in self.setting.rules.guises(of: node, in: world).enumerated() {
-            let look = guise.state.visible & shown
-            if !seen.contains(look) {
-                seen.append(look)
-                found.append(Appearance(number: place, seen: look))
+        for (place, appearance) in self.setting.rules.appearances(of: node, in: clusterState).enumerated() {
+            let visibility = appearance.state.visible & shown
+            if !seen.contains(visibility) {
+                seen.append(visibility)
+                found.append(Appearance(number: place, seen: visibility))
             }
         }
-        self.guises[key] = found
+        self.appearances[key] = found
         return found
     }
 }

@@ -42,14 +42,14 @@ struct FixedReadings {
     /// Others appear only in texts.
     private let names: Set<String>
 
-    private let comparands: BoundaryValues
+    private let boundaryValues: BoundaryValues
 
     private let hasLabels: Bool
 
     init(_ plan: Plan, _ binding: RunBinding, hasLabels: Bool) {
         self.hasLabels = hasLabels
         let inventory = binding.inventory
-        self.comparands = BoundaryValues(binding)
+        self.boundaryValues = BoundaryValues(binding)
         self.names = Set(plan.states.flatMap { Self.deciding(in: $0.state) { _ in true } }.flatMap(\.cel.freeNames))
         let sites = Dictionary(grouping: inventory.nodes.filter { $0.has(.kafkaBroker) }, by: \.datacenter)
         self.partitions = sites.values.map(\.count).max() ?? 0
@@ -58,7 +58,7 @@ struct FixedReadings {
     /// Returns sorted descriptions of the fixed values that the step reads.
     func read(by state: PlanState) -> [String] {
         let expressions = Self.deciding(in: state, self.names.contains)
-        let compared = expressions.flatMap(self.comparands.comparisons).compactMap(self.shortcoming)
+        let compared = expressions.flatMap(self.boundaryValues.comparisons).compactMap(self.shortcoming)
         return Set(expressions.flatMap { self.read(in: $0.cel.root) } + compared).sorted()
     }
 

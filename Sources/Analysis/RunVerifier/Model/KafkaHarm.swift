@@ -30,29 +30,35 @@ struct KafkaHarm: Sendable {
     }
 
     /// The harm of a move that sends an action or answers a probe.
-    func findings(of move: Move, asks: @autoclosure () -> [RunSearchState.Ask], in world: AbstractCluster) -> [Finding]
-    {
+    func findings(
+        of move: Move,
+        asks: @autoclosure () -> [RunSearchState.PendingRequest],
+        in clusterState: AbstractCluster
+    ) -> [Finding] {
         switch move {
         case .began(let ask):
             let act = asks()[ask].act
-            return [act.flatMap { self.stoppedWrites($0, world) }, act.flatMap { self.futileRetention($0, world) }]
-                .compactMap { $0 }
+            return [
+                act.flatMap { self.stoppedWrites($0, clusterState) },
+                act.flatMap { self.futileRetention($0, clusterState) },
+            ]
+            .compactMap { $0 }
         case .answer(let ask, _, _) where self.rules.has(.describesConfigsWithoutQuorum):
-            guard case .look(_, let order) = asks()[ask] else {
+            guard case .visibility(_, let order) = asks()[ask] else {
                 return []
             }
-            return self.blockedThread(order, world).map { [$0] } ?? []
+            return self.blockedThread(order, clusterState).map { [$0] } ?? []
         default: return []
         }
     }
 
-    private func stoppedWrites(_ act: Action, _ world: AbstractCluster) -> Finding? {
+    private func stoppedWrites(_ act: Action, _ clusterState: AbstractCluster) -> Finding? {
         let effect = act.effectOnNode(in: self.rules.inventory)
-        guard self.properties.contains(.writesAreNotStoppedByUs), !self.rules.hasLeaders(world),
+        guard self.properties.contains(.writesAreNotStoppedByUs), !self.rules.hasLeaders(clusterState),
             effect == .restarts || effect == .stops && !self.rules.controllers.isEmpty,
             let index = act.target.flatMap(self.rules.index), self.rules.kinds[index] == .broker,
-            world[index].isLively, world[index].isListed,
-            self.rules.partitions.contains(where: { $0.inSync(world).contains(index) })
+            clusterState[index].isReachable, clusterState[index].isListed,
+            self.rules.partitions.contains(where: { $0.inSync(clusterState).contains(index) })
         else {
             return nil
         }
@@ -60,25 +66,25 @@ struct KafkaHarm: Sendable {
         return Finding(property: .writesAreNotStoppedByUs, text: text)
     }
 
-    private func futileRetention(_ act: Action, _ world: AbstractCluster) -> Finding? {
-        let full = self.rules.brokers.filter { world[$0].isDiskFull }
+    private func futileRetention(_ act: Action, _ clusterState: AbstractCluster) -> Finding? {
+        let full = self.rules.brokers.filter { clusterState[$0].isDiskFull }
         guard !full.isEmpty, act.shortensRetention,
-            !full.contains(where: { world[$0].isLively && !world[$0].hasOfflineDirectory })
+            !full.contains(where: { clusterState[$0].isReachable && !clusterState[$0].hasOfflineDirectory })
         else {
             return nil
         }
         let text =
             "records are deleted needlessly: retention frees no space on "
-            + "\(full.map(self.rules.name).enumeration), because it does not run on a stopped broker or in an "
+            + "\(full.map(self.rules.name).abbreviatedList), because it does not run on a stopped broker or in an "
             + "offline log directory"
         return Finding(property: .retentionFreesSpace, text: text)
     }
 
-    private func blockedThread(_ order: ProbeRequest, _ world: AbstractCluster) -> Finding? {
+    private func blockedThread(_ order: ProbeRequest, _ clusterState: AbstractCluster) -> Finding? {
         guard case .kafka(let asked) = order.question, asked.contains(.replication), self.rules.usesZooKeeper,
-            !self.rules.hasLeaders(world),
+            !self.rules.hasLeaders(clusterState),
             let index = order.targets.compactMap(self.rules.index).first(where: {
-                self.rules.kinds[$0] == .broker && world[$0].isLively
+                self.rules.kinds[$0] == .broker && clusterState[$0].isReachable
             })
         else {
             return nil

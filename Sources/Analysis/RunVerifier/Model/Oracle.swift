@@ -30,15 +30,15 @@ struct Oracle: Sendable {
 
     init(_ binding: RunBinding, prints: [String], fullDisk: KafkaAssumptions.FullDisk? = nil) {
         self.fullDisk = fullDisk
-        let comparands = BoundaryValues(binding)
-        self.statuses = Self.statuses(comparands.comparisons(of: ["exit_status"]))
-        let named = (comparands.everything(about: "status")?.wholeNumbers ?? []).flatMap { [$0, $0 + 1] }
+        let boundaryValues = BoundaryValues(binding)
+        self.statuses = Self.statuses(boundaryValues.comparisons(of: ["exit_status"]))
+        let named = (boundaryValues.everything(about: "status")?.wholeNumbers ?? []).flatMap { [$0, $0 + 1] }
         self.webStatuses =
             [200, 500] + Set(named).subtracting([200, 500]).filter { (200..<600).contains($0) }.sorted()
-        self.lags = Self.lags(comparands.comparisons(of: ["lag_seconds", "lag_messages"]))
-        self.triesRefusal = comparands.reads(anyOf: ["answered"])
-        self.readings = OracleReadings(comparands)
-        self.texts = Self.texts(comparands.comparisons(of: Self.textFields), prints)
+        self.lags = Self.lags(boundaryValues.comparisons(of: ["lag_seconds", "lag_messages"]))
+        self.triesRefusal = boundaryValues.reads(anyOf: ["answered"])
+        self.readings = OracleReadings(boundaryValues)
+        self.texts = Self.texts(boundaryValues.comparisons(of: Self.textFields), prints)
     }
 
     private static func texts(_ comparisons: [BoundaryValues.Term], _ prints: [String]) -> [String] {

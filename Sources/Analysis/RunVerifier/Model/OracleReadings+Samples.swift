@@ -15,11 +15,11 @@ extension OracleReadings {
     static let variedNumbers = Set(sampled.flatMap(\.fields).filter(\.isNumber).map(\.name))
 
     /// Each sample with each number that the conditions can tell apart, without results that the plan cannot distinguish.
-    static func samples(of descriptor: ProbeDescriptor, _ comparands: BoundaryValues) -> [Answer] {
-        let fields = descriptor.fields.filter { comparands.dependsOn($0.name) }
+    static func samples(of descriptor: ProbeDescriptor, _ boundaryValues: BoundaryValues) -> [Answer] {
+        let fields = descriptor.fields.filter { boundaryValues.dependsOn($0.name) }
         var results = descriptor.samples.results
         for field in fields where field.isNumber {
-            let numbers = self.numbers(for: field, comparands)
+            let numbers = self.numbers(for: field, boundaryValues)
             let varied = results.flatMap { result in
                 result[field.name] == nil ? [result] : numbers.map { result.merging([field.name: $0]) { $1 } }
             }
@@ -37,10 +37,10 @@ extension OracleReadings {
         return results.filter { result in seen.insert(fields.map { result[$0.name] }).inserted }
     }
 
-    private static func numbers(for field: ProbeField, _ comparands: BoundaryValues) -> [Fact] {
+    private static func numbers(for field: ProbeField, _ boundaryValues: BoundaryValues) -> [Fact] {
         // A number that is read but not compared, such as a sort key, needs two values.
-        let isCompared = !comparands.comparisons(of: [field.name]).isEmpty
-        let numbers = isCompared ? self.sides(of: field.name, comparands) : [0, 1]
+        let isCompared = !boundaryValues.comparisons(of: [field.name]).isEmpty
+        let numbers = isCompared ? self.sides(of: field.name, boundaryValues) : [0, 1]
         guard field.type == .int else {
             return numbers.map { .double($0) }
         }

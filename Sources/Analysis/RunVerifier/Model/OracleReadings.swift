@@ -48,9 +48,9 @@ struct OracleReadings: Sendable {
 
     private var answers: [ProbeDescriptor: Answers] = [:]
 
-    init(_ comparands: BoundaryValues) {
+    init(_ boundaryValues: BoundaryValues) {
         for descriptor in ProbeDescriptor.generic {
-            let answers = Self.special[descriptor]?(comparands) ?? Self.samples(of: descriptor, comparands)
+            let answers = Self.special[descriptor]?(boundaryValues) ?? Self.samples(of: descriptor, boundaryValues)
             self.answers[descriptor] = Answers(answers)
         }
     }
@@ -59,9 +59,9 @@ struct OracleReadings: Sendable {
         self.answers[descriptor] ?? Answers([])
     }
 
-    private static func certificates(_ comparands: BoundaryValues) -> [Answer] {
-        let days = BoundaryValues.Term(numbers: Set(Self.sides(of: "days_left", comparands))).wholeNumbers
-        return (comparands.reads(anyOf: ["trusted"]) ? [true, false] : [true]).flatMap { isTrusted in
+    private static func certificates(_ boundaryValues: BoundaryValues) -> [Answer] {
+        let days = BoundaryValues.Term(numbers: Set(Self.sides(of: "days_left", boundaryValues))).wholeNumbers
+        return (boundaryValues.reads(anyOf: ["trusted"]) ? [true, false] : [true]).flatMap { isTrusted in
             days.map {
                 (
                     "\(isTrusted ? "" : "not trusted, ")\($0) days left",
@@ -71,36 +71,37 @@ struct OracleReadings: Sendable {
         }
     }
 
-    private static func queries(_ comparands: BoundaryValues) -> [Answer] {
-        self.series(of: self.sides(of: "value", comparands), comparands).map(Self.query)
+    private static func queries(_ boundaryValues: BoundaryValues) -> [Answer] {
+        self.series(of: self.sides(of: "value", boundaryValues), boundaryValues).map(Self.query)
     }
 
-    private static func names(_ comparands: BoundaryValues) -> [Answer] {
-        self.addresses(comparands).map { ("\($0.count) addresses", ["addresses": .strings($0)]) }
+    private static func names(_ boundaryValues: BoundaryValues) -> [Answer] {
+        self.addresses(boundaryValues).map { ("\($0.count) addresses", ["addresses": .strings($0)]) }
     }
 
-    private static func attributes(_ comparands: BoundaryValues) -> [Answer] {
-        let texts = comparands.everything(about: "text")?.words ?? []
-        let numbers: [Answer] = self.sides(of: "value", comparands).map {
+    private static func attributes(_ boundaryValues: BoundaryValues) -> [Answer] {
+        let texts = boundaryValues.everything(about: "text")?.words ?? []
+        let numbers: [Answer] = self.sides(of: "value", boundaryValues).map {
             ("\($0)", ProbeDescriptor.jmx.samples.result(with: ["value": .double($0)]))
         }
         return numbers
-            + (texts + (texts.isEmpty ? [] : [Self.stranger(to: texts)])).map { ("'\($0)'", ["text": .string($0)]) }
+            + (texts + (texts.isEmpty ? [] : [Self.unexpected(to: texts)])).map { ("'\($0)'", ["text": .string($0)]) }
     }
 
     /// Returns the list lengths to try: 0, 1, and those that its size is compared with.
-    private static func sizes(of field: String, _ comparands: BoundaryValues) -> [Int] {
-        let counted = BoundaryValues.Term(joining: comparands.comparisons(of: [field]).filter(\.isCounted))
+    private static func sizes(of field: String, _ boundaryValues: BoundaryValues) -> [Int] {
+        let counted = BoundaryValues.Term(joining: boundaryValues.comparisons(of: [field]).filter(\.isCounted))
         let sizes = Set(self.wholeCuts(around: counted) + [1]).filter { (0...self.sizeLimit).contains($0) }
         return sizes.sorted().map(Int.init)
     }
 
     /// Returns lists of identical series, and pairs of different ones if individual series are read.
-    private static func series(of values: [Double], _ comparands: BoundaryValues) -> [[Double]] {
-        let alike = self.sizes(of: "values", comparands).dropFirst().flatMap { size in
+    private static func series(of values: [Double], _ boundaryValues: BoundaryValues) -> [[Double]] {
+        let alike = self.sizes(of: "values", boundaryValues).dropFirst().flatMap { size in
             values.map { [Double](repeating: $0, count: size) }
         }
-        let pairs = comparands.reads(anyOf: ["values"]) ? values.flatMap { first in values.map { [first, $0] } } : []
+        let pairs =
+            boundaryValues.reads(anyOf: ["values"]) ? values.flatMap { first in values.map { [first, $0] } } : []
         return [[]] + alike + pairs.filter { !alike.contains($0) }
     }
 
@@ -114,30 +115,30 @@ struct OracleReadings: Sendable {
     }
 
     /// Returns the address lists to try: an unmentioned address, each mentioned one alone, and all of them.
-    private static func addresses(_ comparands: BoundaryValues) -> [[String]] {
-        let named = comparands.everything(about: "addresses")?.words ?? []
-        let others = Set(self.sizes(of: "addresses", comparands) + [2]).sorted().map { size in
+    private static func addresses(_ boundaryValues: BoundaryValues) -> [[String]] {
+        let named = boundaryValues.everything(about: "addresses")?.words ?? []
+        let others = Set(self.sizes(of: "addresses", boundaryValues) + [2]).sorted().map { size in
             (0..<size).map { "192.0.2.\($0 + 1)" }
         }
         return others + named.map { [$0] } + (named.count > 1 ? [named] : [])
     }
 
     /// Returns every combination of pod count, ready count, restart count and status that a condition can distinguish.
-    private static func pods(_ comparands: BoundaryValues) -> [Answer] {
+    private static func pods(_ boundaryValues: BoundaryValues) -> [Answer] {
         func numbers(_ compared: BoundaryValues.Term?) -> [Int64] {
             self.wholeCuts(around: compared).filter { $0 >= 0 }
         }
         func words(_ field: String, usual: String) -> [String] {
-            guard let named = comparands.everything(about: field)?.words else {
+            guard let named = boundaryValues.everything(about: field)?.words else {
                 return [usual]
             }
-            return [usual] + named.filter { $0 != usual } + [self.stranger(to: named + [usual])]
+            return [usual] + named.filter { $0 != usual } + [self.unexpected(to: named + [usual])]
         }
-        let counts = Set(numbers(comparands.everything(about: "pods", "ready_pods", "not_ready")) + [1]).sorted()
+        let counts = Set(numbers(boundaryValues.everything(about: "pods", "ready_pods", "not_ready")) + [1]).sorted()
         var answers = [Self.pod(0, ready: 0, restarts: 0, phase: "", reason: "")]
         for pods in counts.dropFirst() {
             for ready in Set(counts.filter { $0 <= pods } + [pods - 1]).sorted() {
-                for restarts in numbers(comparands.everything(about: "restarts")) {
+                for restarts in numbers(boundaryValues.everything(about: "restarts")) {
                     for phase in ready == pods ? ["Running"] : words("phase", usual: "Running") {
                         for reason in ready == pods ? [""] : words("reason", usual: "") {
                             answers.append(
@@ -177,8 +178,8 @@ struct OracleReadings: Sendable {
     ///
     /// There is one on each side of every threshold, and the threshold itself if no single comparison assigns it to a
     /// side.
-    static func sides(of field: String, _ comparands: BoundaryValues) -> [Double] {
-        let comparisons = comparands.comparisons(of: [field])
+    static func sides(of field: String, _ boundaryValues: BoundaryValues) -> [Double] {
+        let comparisons = boundaryValues.comparisons(of: [field])
         let thresholds = comparisons.flatMap(\.numbers).sorted()
         guard let least = thresholds.first, let most = thresholds.last else {
             return comparisons.isEmpty ? [0] : [-1, 0, 1]
@@ -205,7 +206,7 @@ struct OracleReadings: Sendable {
         BoundaryValues.Term(numbers: Set(self.cuts(around: compared))).wholeNumbers
     }
 
-    private static func stranger(to words: [String]) -> String {
+    private static func unexpected(to words: [String]) -> String {
         words.max { $0.utf8.count < $1.utf8.count }.map { "\($0)?" } ?? ""
     }
 }

@@ -18,54 +18,55 @@ struct Partition: Sendable {
         }
     }
 
-    func inSync(_ world: AbstractCluster) -> [Int] {
-        self.replicas.enumerated().filter { !world[$1][isBehind: $0] }.map(\.element)
+    func inSync(_ clusterState: AbstractCluster) -> [Int] {
+        self.replicas.enumerated().filter { !clusterState[$1][isBehind: $0] }.map(\.element)
     }
 
     /// Whether the metadata says that a broker's replica works.
     ///
     /// A broker's offline log directory holds the partition that begins at that broker.
-    func isListed(_ broker: Int, _ world: AbstractCluster) -> Bool {
-        world[broker].isListed && !(world[broker].hasOfflineDirectory && broker == self.replicas[0])
+    func isListed(_ broker: Int, _ clusterState: AbstractCluster) -> Bool {
+        clusterState[broker].isListed && !(clusterState[broker].hasOfflineDirectory && broker == self.replicas[0])
     }
 
-    private func works(_ broker: Int, _ world: AbstractCluster) -> Bool {
-        world[broker].isLively && self.isListed(broker, world)
+    private func works(_ broker: Int, _ clusterState: AbstractCluster) -> Bool {
+        clusterState[broker].isReachable && self.isListed(broker, clusterState)
     }
 
-    private func hasLeader(_ world: AbstractCluster) -> Bool {
-        self.replicas.enumerated().contains { !world[$1][isBehind: $0] && self.works($1, world) }
+    private func hasLeader(_ clusterState: AbstractCluster) -> Bool {
+        self.replicas.enumerated().contains { !clusterState[$1][isBehind: $0] && self.works($1, clusterState) }
     }
 
     /// A replica that is not listed leaves the ISR, as long as the partition has a leader.
-    func shrink(_ world: inout AbstractCluster) {
-        for (rank, broker) in self.replicas.enumerated() where !self.isListed(broker, world) && self.hasLeader(world) {
-            world[broker][isBehind: rank] = true
+    func shrink(_ clusterState: inout AbstractCluster) {
+        for (rank, broker) in self.replicas.enumerated()
+        where !self.isListed(broker, clusterState) && self.hasLeader(clusterState) {
+            clusterState[broker][isBehind: rank] = true
         }
     }
 
     /// Whether the partition has no leader although this broker has a replica, because that replica is out of sync.
-    func waits(despite broker: Int, _ world: AbstractCluster) -> Bool {
-        self.replicas.contains(broker) && !self.inSync(world).contains(broker) && !self.hasLeader(world)
+    func waits(despite broker: Int, _ clusterState: AbstractCluster) -> Bool {
+        self.replicas.contains(broker) && !self.inSync(clusterState).contains(broker) && !self.hasLeader(clusterState)
     }
 
-    func mayCatchUp(_ broker: Int, _ world: AbstractCluster) -> Bool {
-        let isBehind = self.replicas.firstIndex(of: broker).map { world[broker][isBehind: $0] } ?? false
-        return isBehind && self.works(broker, world) && self.hasLeader(world)
+    func mayCatchUp(_ broker: Int, _ clusterState: AbstractCluster) -> Bool {
+        let isBehind = self.replicas.firstIndex(of: broker).map { clusterState[broker][isBehind: $0] } ?? false
+        return isBehind && self.works(broker, clusterState) && self.hasLeader(clusterState)
     }
 
-    func catchUp(_ broker: Int, _ world: inout AbstractCluster) {
-        if self.mayCatchUp(broker, world), let rank = self.replicas.firstIndex(of: broker) {
-            world[broker][isBehind: rank] = false
+    func catchUp(_ broker: Int, _ clusterState: inout AbstractCluster) {
+        if self.mayCatchUp(broker, clusterState), let rank = self.replicas.firstIndex(of: broker) {
+            clusterState[broker][isBehind: rank] = false
         }
     }
 
     /// Wipes a broker's replica.
     ///
     /// The last ISR member stays in the ISR, and leads with an empty log when it returns.
-    func empty(_ broker: Int, _ world: inout AbstractCluster) {
-        if let rank = self.replicas.firstIndex(of: broker), self.inSync(world) != [broker] {
-            world[broker][isBehind: rank] = true
+    func empty(_ broker: Int, _ clusterState: inout AbstractCluster) {
+        if let rank = self.replicas.firstIndex(of: broker), self.inSync(clusterState) != [broker] {
+            clusterState[broker][isBehind: rank] = true
         }
     }
 }

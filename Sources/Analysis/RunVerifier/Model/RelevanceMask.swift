@@ -15,9 +15,9 @@ struct RelevanceMask: Hashable, Sendable {
         whileOursAreEmpty: SIMD16(repeating: .max)
     )
 
-    func settled(_ world: AbstractCluster) -> AbstractCluster {
-        let isOurs = (0..<AbstractCluster.capacity).contains { world[$0].isEmptyByUs }
-        var settled = world
+    func settled(_ clusterState: AbstractCluster) -> AbstractCluster {
+        let isOurs = (0..<AbstractCluster.capacity).contains { clusterState[$0].isEmptyByUs }
+        var settled = clusterState
         settled.nodes &= isOurs ? self.bits | self.whileOursAreEmpty : self.bits
         if !isOurs {
             settled.nodes |= self.marks
@@ -33,9 +33,9 @@ extension NodeState {
     /// The bits that describe a member's disk.
     static let diskBits: UInt16 = 0x03f8
     /// Marks a member whose data is no longer relevant and was abstracted away.
-    static let forgottenBit: UInt16 = 1 << 15
+    static let abstractedBit: UInt16 = 1 << 15
 
-    var isDataForgotten: Bool {
-        self.bits & Self.forgottenBit != 0
+    var isDataAbstracted: Bool {
+        self.bits & Self.abstractedBit != 0
     }
 }

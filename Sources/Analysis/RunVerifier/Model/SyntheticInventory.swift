@@ -47,7 +47,7 @@ package enum SyntheticInventory {
             clusterID: "pretended-id",
             nodes: self.applying(kafka, to: nodes),
             services: self.services(of: plan)
-        ).pretendingClusters(of: plan)
+        ).withPlaceholderClusters(of: plan)
     }
 
     /// The configured nodes that the runbook selects, with their labels and ports.
@@ -82,7 +82,7 @@ package enum SyntheticInventory {
         )
         inventory.clusters = configured.clusters
         inventory.roles = configured.roles
-        return inventory.pretendingClusters(of: plan)
+        return inventory.withPlaceholderClusters(of: plan)
     }
 
     /// Replaces a node's services and monitors with those that the model has for its roles.
@@ -175,7 +175,7 @@ package enum SyntheticInventory {
         var node = Node(name: name, host: name.text, roles: [role])
         node.datacenter = datacenter
         node.id = Int(name.text.filter(\.isNumber))
-        node.dataFolder = "/var/lib/\(role)"
+        node.dataDir = "/var/lib/\(role)"
         node.monitor = RoleTraits.builtIn(named: role)?.monitor?.probe ?? .tcp(port: "main")
         switch role {
         case RoleTraits.zookeeper.name: node.ports = ["client": 2181, "admin": 8080]

@@ -45,7 +45,7 @@ struct CoverageGaps {
     /// The gaps that leave properties unchecked.
     private(set) var open: [Gap] = []
     /// Steps that the user's values rule out, and steps that change nothing and are for situations outside the model.
-    private(set) var excused: [Gap] = []
+    private(set) var exempted: [Gap] = []
 
     private let plan: Plan
     private let exploration: Exploration
@@ -61,9 +61,9 @@ struct CoverageGaps {
             }
             var gap = Gap(id: id, state: state, kind: kind)
             gap.isDueToDefaults = exemptions.isRuledOutByDefaults(.work(id))
-            let isHarmless = state.action.isWayOut || gap.isDueToDefaults && !vacuity.changes(state)
+            let isHarmless = state.action.onlyNotifiesOrFinishes || gap.isDueToDefaults && !vacuity.changes(state)
             guard !isHarmless, !exemptions.isExcused(.work(id)) else {
-                self.excused.append(gap)
+                self.exempted.append(gap)
                 continue
             }
             let origin = kind == .unreached ? self.origin(of: id) : state
@@ -80,9 +80,9 @@ struct CoverageGaps {
         }
         guard self.plan[id.region].role != .undo else {
             let isMissed = !self.exploration.decisions.undone.contains(state.step)
-            return isMissed && effect.endangersData && self.plan.undoesSomewhere ? .neverUndone : nil
+            return isMissed && effect.endangersData && self.plan.undoesAnywhere ? .neverUndone : nil
         }
-        if effect.changesTheWorld, !self.exploration.acting.contains(state.step) {
+        if effect.isMutating, !self.exploration.acting.contains(state.step) {
             return .idle
         }
         return self.isStuck(state) ? .neverSucceeded : nil

@@ -58,17 +58,17 @@ struct Decisions: Sendable {
 
     /// Describes the branches of a reached step that were never taken, except those that only notify or end the run.
     func untried(at state: PlanState, among others: [PlanState]) -> [String] {
-        var ways = self.isNeverSkipped(state) ? ["is never skipped"] : []
+        var alternatives = self.isNeverSkipped(state) ? ["is never skipped"] : []
         if self.cutShort.contains(state.step) {
-            ways.append(
+            alternatives.append(
                 "has more result combinations than the limit of \(Oracle.combinationLimit); assume fewer "
                     + "nodes (--nodes)"
             )
         }
-        for (next, how) in self.untakenBranches(of: state) where !Self.isWayOut(next, others) {
-            ways.append("never leads to '\(others[next].step)' \(how)")
+        for (next, how) in self.untakenBranches(of: state) where !Self.onlyNotifiesOrFinishes(next, others) {
+            alternatives.append("never leads to '\(others[next].step)' \(how)")
         }
-        return ways.map { "'\(state.step)' (line \(state.place.line)) \($0)" }
+        return alternatives.map { "'\(state.step)' (line \(state.place.line)) \($0)" }
     }
 
     /// Returns the destinations of the `choose` branches that were never taken.
@@ -85,9 +85,9 @@ struct Decisions: Sendable {
         }
     }
 
-    private static func isWayOut(_ index: Int, _ states: [PlanState]) -> Bool {
-        states[index].action.isWayOut
-            && Set(states[index].destinations).allSatisfy { $0 > index && self.isWayOut($0, states) }
+    private static func onlyNotifiesOrFinishes(_ index: Int, _ states: [PlanState]) -> Bool {
+        states[index].action.onlyNotifiesOrFinishes
+            && Set(states[index].destinations).allSatisfy { $0 > index && self.onlyNotifiesOrFinishes($0, states) }
     }
 }
 

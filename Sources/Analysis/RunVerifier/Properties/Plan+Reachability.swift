@@ -33,7 +33,7 @@ extension PlanAction {
     /// Whether the step only notifies or ends the run.
     ///
     /// Good runbooks have such steps for failures outside the model.
-    var isWayOut: Bool {
+    var onlyNotifiesOrFinishes: Bool {
         switch self {
         case .notify, .finish: true
         case .probe, .wait, .run, .request, .approve, .choose, .parallel, .forEach, .call, .set, .pause: false

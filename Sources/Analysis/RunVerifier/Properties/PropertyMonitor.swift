@@ -43,7 +43,7 @@ struct PropertyMonitor: Hashable, Sendable {
     private var successes: [Success] = []
     private var channels: UInt64 = 0
     /// Whether a notification was sent since the last step that probed or acted.
-    private var isToldSinceWork = false
+    private var isNotifiedSinceWork = false
     /// The iterations in which an approval was granted.
     ///
     /// It does not cover other iterations, and an empty text covers all.
@@ -56,14 +56,14 @@ struct PropertyMonitor: Hashable, Sendable {
     /// The steps that left a doubt and whose remedy has not run yet.
     private var remediesDue: [StepName] = []
     /// The running steps that appear in a mutual exclusion property, once for each action.
-    private var underWay: [StepName] = []
+    private var inProgress: [StepName] = []
 
     /// Adds the history to a fingerprint, without the parts that no remaining property check needs.
     func mix(into fingerprint: inout StateFingerprint, _ live: PlanRelevance.Live, _ rules: PropertyRules) {
         fingerprint.mix(self.succeeded & rules.bitsThatMatter(live))
         fingerprint.mix(self.channels)
         let isGranted = !self.grants.isEmpty && rules.canEndangerData(live)
-        let flags: UInt64 = (self.isToldSinceWork ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
+        let flags: UInt64 = (self.isNotifiedSinceWork ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
         fingerprint.mix(flags | (isGranted && self.isRefused ? 8 : 0))
         for grant in self.grants where isGranted && !grant.isEmpty {
             fingerprint.mix(grant)
@@ -85,7 +85,7 @@ struct PropertyMonitor: Hashable, Sendable {
                 }
             }
         }
-        for step in self.remediesDue + self.underWay {
+        for step in self.remediesDue + self.inProgress {
             fingerprint.mix(step.text)
         }
     }
@@ -102,18 +102,18 @@ struct PropertyMonitor: Hashable, Sendable {
             }
         case .settled(let key, let settlement, _):
             self.doubts.removeAll { $0.step == rules.places.step(key) && $0.target == settlement.target }
-        case .started, .refused, .resumed, .began, .ended, .voted, .told, .clockReached, .triggerCleared: break
+        case .started, .refused, .resumed, .began, .ended, .voted, .notified, .clockReached, .triggerCleared: break
         }
     }
 
     /// Withdraws an action that was decided but never sent, because the run dropped it or the engine crashed.
     mutating func withdraw(_ act: Action, _ rules: PropertyRules) {
-        guard !self.underWay.isEmpty else {
+        guard !self.inProgress.isEmpty else {
             return
         }
         for step in rules.places.steps(act.step) {
-            if let index = self.underWay.firstIndex(of: step) {
-                self.underWay.remove(at: index)
+            if let index = self.inProgress.firstIndex(of: step) {
+                self.inProgress.remove(at: index)
             }
         }
     }
@@ -123,7 +123,7 @@ struct PropertyMonitor: Hashable, Sendable {
     /// If the run no longer waits for it, an operator has already resolved it, so it creates no new doubt.
     mutating func end(_ act: Action, _ report: CommandReport, isWaitedFor: Bool, _ rules: PropertyRules) {
         self.withdraw(act, rules)
-        guard case .inDoubt = report.ending, act.effectClass.changesTheWorld else {
+        guard case .inDoubt = report.ending, act.effectClass.isMutating else {
             // The restarted engine has queried the target, whose receipt gives the outcome.
             self.doubts.removeAll { $0.isAbout(act, rules) }
             return
@@ -143,9 +143,9 @@ struct PropertyMonitor: Hashable, Sendable {
         }
     }
 
-    mutating func tell(_ notice: Notice, _ rules: PropertyRules) {
+    mutating func notify(_ notice: Notice, _ rules: PropertyRules) {
         // A notice without channels notifies no one.
-        self.isToldSinceWork = self.isToldSinceWork || !notice.channels.isEmpty
+        self.isNotifiedSinceWork = self.isNotifiedSinceWork || !notice.channels.isEmpty
         for channel in notice.channels {
             self.channels |= rules.bit(ofChannel: channel) ?? 0
         }
@@ -154,8 +154,8 @@ struct PropertyMonitor: Hashable, Sendable {
     mutating func take(_ note: RunNote, _ rules: PropertyRules) -> [Finding] {
         switch note {
         case .entered(let key, _, _):
-            if self.isToldSinceWork, rules.role(of: rules.places.step(key))?.isWork ?? false, !key.isFinal {
-                self.isToldSinceWork = false
+            if self.isNotifiedSinceWork, rules.role(of: rules.places.step(key))?.isWork ?? false, !key.isFinal {
+                self.isNotifiedSinceWork = false
             }
             return self.judge(key, maySkip: false, rules)
         case .left(let key, let outcome, _):
@@ -188,9 +188,9 @@ struct PropertyMonitor: Hashable, Sendable {
         return self.successes.contains(Success(step: first, iteration: key.iteration(of: order.loop)))
     }
 
-    mutating func forgetIterations(thatAreOverIn machine: RunMachine) {
+    mutating func discardIterations(thatAreOverIn machine: RunMachine) {
         if !self.successes.isEmpty {
-            let steps = machine.stepsUnderWay
+            let steps = machine.runningSteps
             self.successes.removeAll { success in !steps.contains { $0.text.hasPrefix(success.iteration) } }
         }
     }
@@ -205,9 +205,9 @@ struct PropertyMonitor: Hashable, Sendable {
         guard outcome != .skipped, outcome != .cancelled, !key.isUndo, let role = rules.role(of: step) else {
             return
         }
-        if role.mayFailUntold, outcome != .succeeded, !key.isFinal {
+        if role.mayFailSilently, outcome != .succeeded, !key.isFinal {
             // A notification from another branch during this step was not about this step's failure.
-            self.isToldSinceWork = false
+            self.isNotifiedSinceWork = false
         }
         self.isRefused = role.isGate ? outcome != .succeeded : self.isRefused
         // A lost notification counts as sent, because no runbook can do more.
@@ -261,13 +261,13 @@ struct PropertyMonitor: Hashable, Sendable {
             case .neverTogether(let pair):
                 let mine = pair.filter { steps.contains($0) }
                 let others = pair.filter { step in
-                    self.underWay.contains(step) || self.doubts.contains { $0.together.contains(step) }
+                    self.inProgress.contains(step) || self.doubts.contains { $0.together.contains(step) }
                 }
                 let isClash =
                     pair.first == pair.last
                     ? !mine.isEmpty && !others.isEmpty : mine.contains { own in others.contains { $0 != own } }
                 if isClash, let other = others.first {
-                    let how = self.underWay.contains(other) ? "in progress" : "in doubt, and possibly still running"
+                    let how = self.inProgress.contains(other) ? "in progress" : "in doubt, and possibly still running"
                     findings.append(Finding(property: .own(index), text: "'\(other)' was \(how)"))
                 }
             case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
@@ -288,7 +288,7 @@ struct PropertyMonitor: Hashable, Sendable {
             findings.append(Finding(property: .nothingIsRepeatedBlindly, text: text))
         }
         findings += rules.quorumFindings(act, machine)
-        self.underWay.append(contentsOf: steps.filter { rules.isNamedTogether($0) })
+        self.inProgress.append(contentsOf: steps.filter { rules.isNamedTogether($0) })
         return findings
     }
 
@@ -313,9 +313,9 @@ struct PropertyMonitor: Hashable, Sendable {
         }
         switch outcome {
         case .failed, .escalated:
-            if !self.isToldSinceWork, !self.isCancelled {
+            if !self.isNotifiedSinceWork, !self.isCancelled {
                 let text = "the run ended as \(outcome.rawValue) without a notification"
-                findings.append(Finding(property: .aPersonIsTold, text: text))
+                findings.append(Finding(property: .operatorIsNotified, text: text))
             }
         case .succeeded, .notNeeded, .cancelled: break
         }

@@ -15,14 +15,14 @@ package enum Property: Hashable, Sendable {
     case dataLossIsApproved
     case quorumIsNotBrokenByUs
     case noDataIsLostByUs
-    case aPersonIsTold
+    case operatorIsNotified
     /// These two are checked only where ``KafkaHarm`` finds that they apply.
     case writesAreNotStoppedByUs
     case retentionFreesSpace
 
     package static let builtIn: [Property] = [
         .everyPathEnds, .everyStepCanBeReached, .nothingIsRepeatedBlindly, .dataLossIsApproved,
-        .quorumIsNotBrokenByUs, .noDataIsLostByUs, .aPersonIsTold,
+        .quorumIsNotBrokenByUs, .noDataIsLostByUs, .operatorIsNotified,
     ]
 }
 
@@ -61,7 +61,7 @@ final class PropertyRules: Sendable {
         /// The bit that records its success.
         var bit: UInt64 = 0
         /// Whether it is work that sends no notification itself.
-        var mayFailUntold = false
+        var mayFailSilently = false
         /// The steps for which it is the remedy after a doubt.
         var remedied: [StepName] = []
     }
@@ -79,7 +79,7 @@ final class PropertyRules: Sendable {
     let places: StepLocations
     private let roles: [StepName: Role]
     /// The states that may send the same command, by step.
-    private let kin: [StepName: [StateID]]
+    private let sameCommandStates: [StepName: [StateID]]
     private let dangerous: [StateID]
     /// Each recorded step's bit, with the states that require its success.
     private let awaited: [(bit: UInt64, by: [StateID])]
@@ -92,15 +92,15 @@ final class PropertyRules: Sendable {
         self.plan = plan
         let acts = plan.states.filter { $0.state.action.acting != nil }
         self.dangerous = acts.filter { $0.state.action.acting?.effect.endangersData ?? false }.map(\.id)
-        self.kin = Dictionary(
+        self.sameCommandStates = Dictionary(
             acts.map { act in (act.state.step, acts.filter { $0.state.action.mayBe(act.state.action) }.map(\.id)) }
         ) { $0 + $1 }
         var roles: [StepName: Role] = [:]
         for (_, state) in plan.states {
             var role = roles[state.step] ?? Role()
             role.isWork = role.isWork || state.action.isWork
-            role.mayFailUntold =
-                role.mayFailUntold || state.action.isWork && !["call", "approve"].contains(state.action.verb)
+            role.mayFailSilently =
+                role.mayFailSilently || state.action.isWork && !["call", "approve"].contains(state.action.verb)
             role.isNotice = role.isNotice || state.action.verb == "notify"
             role.isGate = role.isGate || state.action.verb == "approve"
             role.isTimed = role.isTimed || state.retry?.within != nil
@@ -184,7 +184,7 @@ final class PropertyRules: Sendable {
 
     /// Whether the same command as this step's can still be sent.
     func canRepeat(_ step: StepName, _ live: PlanRelevance.Live) -> Bool {
-        self.kin[step]?.contains { live.isAhead($0) } ?? true
+        self.sameCommandStates[step]?.contains { live.isAhead($0) } ?? true
     }
 
     /// Returns `nil` for a step that is not in the plan.

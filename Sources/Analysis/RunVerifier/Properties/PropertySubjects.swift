@@ -18,9 +18,9 @@ struct PropertySubjects {
         var states: Set<StateID> = []
         var isAboutEveryPath = false
         switch property {
-        case .everyPathEnds, .aPersonIsTold: isAboutEveryPath = true
+        case .everyPathEnds, .operatorIsNotified: isAboutEveryPath = true
         case .everyStepCanBeReached: break
-        case .nothingIsRepeatedBlindly: states = steps { $0.changesTheWorld }
+        case .nothingIsRepeatedBlindly: states = steps { $0.isMutating }
         case .dataLossIsApproved: states = steps { $0.endangersData }
         case .quorumIsNotBrokenByUs, .writesAreNotStoppedByUs: states = steps { hasQuorum && $0.takesDown }
         case .noDataIsLostByUs:
@@ -32,7 +32,7 @@ struct PropertySubjects {
             case .atMost: states = steps { $0.takesDown }
             default:
                 isAboutEveryPath = true
-                let names = plan.properties[index].judgedSteps
+                let names = plan.properties[index].checkedSteps
                 let outer = plan.states.map(\.state).filter { names.contains($0.step) }
                 let acting = plan.states.filter { _, state in
                     state.action.acting != nil && outer.contains { plan.holds(in: $0) { $0.step == state.step } }

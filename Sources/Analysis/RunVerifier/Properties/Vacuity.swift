@@ -50,13 +50,13 @@ struct Vacuity {
     private func skipping(_ state: PlanState, mayBreak property: Property) -> Bool {
         self.rests(property, on: state)
             || self.plan.holds(in: state) { self.rests(property, on: $0) }
-                && self.isJudged(property, outside: [state])
+                && self.isChecked(property, outside: [state])
     }
 
     /// Whether the property is checked at a step that is neither one of these nor nested with one of them.
-    private func isJudged(_ property: Property, outside states: [PlanState]) -> Bool {
+    private func isChecked(_ property: Property, outside states: [PlanState]) -> Bool {
         self.plan.states.contains { _, other in
-            self.isJudged(property, at: other)
+            self.isChecked(property, at: other)
                 && !states.contains { state in
                     self.plan.holds(in: state) { $0.step == other.step }
                         || self.plan.holds(in: other) { $0.step == state.step }
@@ -67,10 +67,10 @@ struct Vacuity {
     /// Whether a branch can reach the property's subject without passing any of its safeguards.
     private func mayBreak(_ property: Property, from choice: StateID, to next: Int) -> Bool {
         let states = self.plan[choice.region].states
-        let isTold = property == .aPersonIsTold
+        let isNotified = property == .operatorIsNotified
         let guards = Set(
             states.indices.filter { index in
-                self.plan.holds(in: states[index]) { isTold ? $0.tellsPeople : self.rests(property, on: $0) }
+                self.plan.holds(in: states[index]) { isNotified ? $0.sendsNotification : self.rests(property, on: $0) }
             }
         )
         func unguarded(from start: Int) -> Set<Int> {
@@ -80,22 +80,23 @@ struct Vacuity {
             }
             return found
         }
-        guard !guards.isEmpty || isTold && choice.region == Plan.main, unguarded(from: 0).contains(choice.index) else {
+        guard !guards.isEmpty || isNotified && choice.region == Plan.main, unguarded(from: 0).contains(choice.index)
+        else {
             return false
         }
         let ahead = unguarded(from: next).map { states[$0] }
         // The safeguard of a nested list may protect a step that follows the list.
-        let leavesList = !isTold && choice.region != Plan.main && ahead.contains(where: \.endsListSuccessfully)
-        return ahead.contains { self.isJudged(property, at: $0) }
-            || leavesList && self.isJudged(property, outside: states)
+        let leavesList = !isNotified && choice.region != Plan.main && ahead.contains(where: \.endsListSuccessfully)
+        return ahead.contains { self.isChecked(property, at: $0) }
+            || leavesList && self.isChecked(property, outside: states)
     }
 
-    private func isJudged(_ property: Property, at state: PlanState) -> Bool {
-        if property == .aPersonIsTold {
+    private func isChecked(_ property: Property, at state: PlanState) -> Bool {
+        if property == .operatorIsNotified {
             guard case .finish(let outcome, _) = state.action, outcome == .failed || outcome == .escalated else {
                 return false
             }
-            return !(self.plan.finally.map { self.plan[$0].states.contains(where: \.tellsPeople) } ?? false)
+            return !(self.plan.finally.map { self.plan[$0].states.contains(where: \.sendsNotification) } ?? false)
         }
         guard case .own(let index) = property else {
             return self.plan.holds(in: state) { $0.action.acting?.effect.endangersData ?? false }
@@ -130,7 +131,7 @@ struct Vacuity {
     }
 
     func changes(_ state: PlanState) -> Bool {
-        state.action.acting?.effect.changesTheWorld ?? false
+        state.action.acting?.effect.isMutating ?? false
     }
 
     /// Returns the reason that a property is meaningless, because it concerns the actions of a step that has none.
@@ -139,20 +140,20 @@ struct Vacuity {
             return nil
         }
         if case .everyPathNotifies(let channel, _) = property {
-            let told = self.plan.channels
+            let notified = self.plan.channels
             let known =
-                told.isEmpty
-                ? "the runbook has no notifications" : "the runbook notifies \(told.joined(separator: ", "))"
-            return told.contains(channel) ? nil : "no step notifies '\(channel)'; \(known)"
+                notified.isEmpty
+                ? "the runbook has no notifications" : "the runbook notifies \(notified.joined(separator: ", "))"
+            return notified.contains(channel) ? nil : "no step notifies '\(channel)'; \(known)"
         }
-        return property.judgedSteps.first { !self.plan.acts(in: $0) }.map { step in
+        return property.checkedSteps.first { !self.plan.acts(in: $0) }.map { step in
             "'\(step)' sends no command, and this property applies only to commands; name the step that sends one"
         }
     }
 
     /// Returns the reason that a property was not verified although no violation was found.
     func reason(for property: PlanProperty) -> String? {
-        for step in property.judgedSteps {
+        for step in property.checkedSteps {
             if !self.plan.acts(in: step) {
                 if !self.exploration.reached.contains(step) {
                     return "no path reaches '\(step)'"
@@ -173,7 +174,7 @@ extension PlanState {
         return outcome == .succeeded || outcome == .notNeeded
     }
 
-    fileprivate var tellsPeople: Bool {
+    fileprivate var sendsNotification: Bool {
         if case .notify(let action) = self.action { !action.channels.isEmpty } else { false }
     }
 }
@@ -182,7 +183,7 @@ extension PlanProperty {
     /// The steps at whose actions it is checked.
     ///
     /// Empty for a property that is checked at the end or continuously.
-    var judgedSteps: [StepName] {
+    var checkedSteps: [StepName] {
         switch self {
         case .neverStep(let step, _), .neverInTruth(let step, _), .before(_, let step), .afterInDoubt(let step, _):
             [step]
@@ -195,9 +196,9 @@ extension PlanProperty {
 extension Plan {
     /// The channels that its steps notify, excluding those of gates.
     fileprivate var channels: [String] {
-        let told = self.states.flatMap { _, state -> [String] in
+        let notified = self.states.flatMap { _, state -> [String] in
             if case .notify(let action) = state.action { action.channels } else { [] }
         }
-        return Set(told).sorted()
+        return Set(notified).sorted()
     }
 }

@@ -12,50 +12,54 @@ import RunVocabulary
 /// answers. The simulator supplies the probe results of members and brokers, and decides whether data is harmed.
 struct SimulatedReplay {
     private let setting: SearchSetting
-    private var desk: RunSearchState
-    private var world: SteppedCluster
+    private var runState: RunSearchState
+    private var clusterState: SteppedCluster
     private var downByUs: Set<NodeName> = []
     private var findings: [Finding] = []
     /// The point at which the replay diverged from the search.
     ///
     /// Nothing is replayed after it.
-    private(set) var parting: String?
+    private(set) var divergence: String?
 
-    init(_ setting: SearchSetting, world: AbstractCluster) {
+    init(_ setting: SearchSetting, clusterState: AbstractCluster) {
         self.setting = setting
-        self.desk = RunSearchState(setting.binding)
-        let beginnings = setting.rules.kinds.enumerated().map { index, kind in
+        self.runState = RunSearchState(setting.binding)
+        let initialStates = setting.rules.kinds.enumerated().map { index, kind in
             let isBehind =
-                world[index].phase == .down && setting.rules.partitions.contains { $0.waits(despite: index, world) }
-            return isBehind ? .behind : world[index].beginning(as: kind)
+                clusterState[index].phase == .down
+                && setting.rules.partitions.contains { $0.waits(despite: index, clusterState) }
+            return isBehind ? .behind : clusterState[index].beginning(as: kind)
         }
         let rules = setting.rules
-        self.world = SteppedCluster(
+        self.clusterState = SteppedCluster(
             setting.binding.inventory,
-            beginnings,
+            initialStates,
             minInSyncReplicas: rules.kafka.minInSyncReplicas,
             plantedDefects: rules.kafka.plantedDefects
         )
-        self.world.strike(.fillDisk, rules.brokers.filter { world[$0].isDiskFull }.map(rules.name))
-        self.world.strike(.failDirectory, rules.brokers.filter { world[$0].hasOfflineDirectory }.map(rules.name))
-        self.world.strike(.isolate, rules.controllers.filter { world[$0].isIsolated }.map(rules.name))
+        self.clusterState.inject(.fillDisk, rules.brokers.filter { clusterState[$0].isDiskFull }.map(rules.name))
+        self.clusterState.inject(
+            .failDirectory,
+            rules.brokers.filter { clusterState[$0].hasOfflineDirectory }.map(rules.name)
+        )
+        self.clusterState.inject(.isolate, rules.controllers.filter { clusterState[$0].isIsolated }.map(rules.name))
         for (index, kind) in setting.rules.kinds.enumerated()
-        where kind == .member ? world[index].role == .leading : world[index].isFavoured {
-            self.world.appoint(setting.rules.name(index))
+        where kind == .member ? clusterState[index].role == .leading : clusterState[index].isPreferredController {
+            self.clusterState.setInitialLeader(setting.rules.name(index))
         }
     }
 
     /// Whether the trace so far ends with a violation of this property.
     func breaks(_ property: Property) -> Bool {
-        guard self.parting == nil else {
+        guard self.divergence == nil else {
             return false
         }
         if let limit = self.setting.limited.first(where: { $0.property == property }) {
             return limit.nodes.count { self.downByUs.contains(self.setting.rules.name($0)) } > limit.most
         }
         switch property {
-        case .noDataIsLostByUs: return self.world.isHarmed
-        case .everyPathEnds: return self.desk.outcome == nil
+        case .noDataIsLostByUs: return self.clusterState.isHarmed
+        case .everyPathEnds: return self.runState.outcome == nil
         default: return self.findings.contains { $0.property == property }
         }
     }
@@ -65,71 +69,73 @@ struct SimulatedReplay {
         let rules = self.setting.rules
         if case .fault(let fault, let node) = move {
             switch fault {
-            case .dies: self.world.strike(.kill, [rules.name(node)])
-            case .losesItsData: self.world.strike(.wipe, [rules.name(node)])
-            case .isCutOff: self.world.strike(.cut, [rules.name(node)])
-            case .isBack: self.world.reconnect(rules.name(node))
-            case .isStartedByOthers: self.world.strike(.start, [rules.name(node)])
-            case .splitsControllers: self.world.strike(.isolate, rules.controllers.map(rules.name))
-            case .joinsControllers: self.world.joinControllers()
+            case .dies: self.clusterState.inject(.kill, [rules.name(node)])
+            case .losesItsData: self.clusterState.inject(.wipe, [rules.name(node)])
+            case .isCutOff: self.clusterState.inject(.cut, [rules.name(node)])
+            case .isBack: self.clusterState.reconnect(rules.name(node))
+            case .isStartedByOthers: self.clusterState.inject(.start, [rules.name(node)])
+            case .splitsControllers: self.clusterState.inject(.isolate, rules.controllers.map(rules.name))
+            case .joinsControllers: self.clusterState.joinControllers()
             }
         }
-        if case .progress(let progress) = move, !self.world.follow(progress.cue(rules)) {
-            self.parting = self.parting ?? "the simulator does not allow this event: \(rules.text(of: progress))"
+        if case .progress(let progress) = move, !self.clusterState.follow(progress.cue(rules)) {
+            self.divergence = self.divergence ?? "the simulator does not allow this event: \(rules.text(of: progress))"
         }
-        self.downByUs = self.downByUs.filter { !self.world.isUp($0) }
+        self.downByUs = self.downByUs.filter { !self.clusterState.isUp($0) }
     }
 
     /// Gives the run the event that `other` has just received, with the simulator's facts.
     mutating func follow(_ move: Move, _ event: RunSearchState.Event, beside other: RunSearchState) {
-        guard self.parting == nil else {
+        guard self.divergence == nil else {
             return
         }
         var event = event
         self.findings = []
         switch (move, event) {
         case (.answer(_, _, let lie), .answer(let ask, let reports)):
-            let seen = reports.enumerated().map { $0 == lie?.target ? $1 : self.report(for: $1, self.desk.asks[ask]) }
+            let seen = reports.enumerated().map {
+                $0 == lie?.target ? $1 : self.report(for: $1, self.runState.asks[ask])
+            }
             event = .answer(ask, seen)
-            if case .look(_, let order) = self.desk.asks[ask], self.world.isHarmed(by: order) {
+            if case .visibility(_, let order) = self.runState.asks[ask], self.clusterState.isHarmed(by: order) {
                 self.findings = [Finding(property: .writesAreNotStoppedByUs, text: "")]
             }
-        case (_, .ended(let ask, _, hasHappened: true)): self.desk.asks[ask].act.map { self.complete($0) }
-        case (_, .began(let ask)): self.findings = self.desk.asks[ask].act.map(self.truthFindings) ?? []
+        case (_, .ended(let ask, _, hasHappened: true)): self.runState.asks[ask].act.map { self.complete($0) }
+        case (_, .began(let ask)): self.findings = self.runState.asks[ask].act.map(self.truthFindings) ?? []
         default: break
         }
-        try? self.desk.handle(event, self.setting.properties)
-        self.findings += self.desk.findings
-        if !self.desk.waits(like: other) {
-            self.parting = "the run \(self.desk.whereabouts), but in the search it \(other.whereabouts)"
+        try? self.runState.handle(event, self.setting.properties)
+        self.findings += self.runState.findings
+        if !self.runState.waits(like: other) {
+            self.divergence = "the run \(self.runState.whereabouts), but in the search it \(other.whereabouts)"
         }
     }
 
     private mutating func complete(_ act: Action) {
         let effect = act.effectOnNode(in: self.setting.binding.inventory)
-        if let node = act.target, [.stops, .restarts, .wipes].contains(effect), !self.world.isDown(node) {
+        if let node = act.target, [.stops, .restarts, .wipes].contains(effect), !self.clusterState.isDown(node) {
             self.downByUs.insert(node)
         }
-        self.world.complete(act)
+        self.clusterState.complete(act)
     }
 
     private func truthFindings(_ act: Action) -> [Finding] {
         let reports = self.setting.binding.inventory.nodes.map { node in
-            ProbeReport(target: node.name, facts: self.world.observedFacts(of: node.name))
+            ProbeReport(target: node.name, facts: self.clusterState.observedFacts(of: node.name))
         }
         let harmed: [Property] =
-            (self.world.stopsWrites(act) ? [.writesAreNotStoppedByUs] : [])
-            + (act.shortensRetention && self.world.isRetentionFutile ? [.retentionFreesSpace] : [])
-        return self.setting.properties.truthFindings(act, self.desk.machine, seeing: reports) { "" }
+            (self.clusterState.stopsWrites(act) ? [.writesAreNotStoppedByUs] : [])
+            + (act.shortensRetention && self.clusterState.isRetentionFutile ? [.retentionFreesSpace] : [])
+        return self.setting.properties.truthFindings(act, self.runState.machine, seeing: reports) { "" }
             + harmed.map { Finding(property: $0, text: "") }
     }
 
-    private func report(for said: ProbeReport, _ ask: RunSearchState.Ask) -> ProbeReport {
+    private func report(for said: ProbeReport, _ ask: RunSearchState.PendingRequest) -> ProbeReport {
         guard let node = said.target else {
             return said
         }
-        guard case .look(_, let order) = ask else {
-            return ProbeReport(target: node, facts: self.world.observedFacts(of: node))
+        guard case .visibility(_, let order) = ask else {
+            return ProbeReport(target: node, facts: self.clusterState.observedFacts(of: node))
         }
         let configured = self.setting.assumptions.isConfigured ? self.setting.binding.inventory[node] : nil
         if let facts = configured.flatMap({ order.question.missingPortFacts(on: $0) }) {
@@ -139,7 +145,7 @@ struct SimulatedReplay {
         case .ssh, .http, .generic: return said
         case .tcp, .zookeeper, .kafka:
             // Neither model covers consumers or reassignments.
-            let facts = self.world.facts(of: node, asking: order.question)
+            let facts = self.clusterState.facts(of: node, asking: order.question)
             let chosen = said.facts.filter {
                 $0.key.hasPrefix("lag_") || $0.key == "reassigning" && facts[$0.key] != nil
             }
@@ -151,14 +157,15 @@ struct SimulatedReplay {
 extension RunSearchState {
     /// Whether both states enable the same moves with the same meaning.
     fileprivate func waits(like other: RunSearchState) -> Bool {
-        let asks = [self, other].map { desk in desk.asks.reduce(into: StateFingerprint()) { $1.mix(into: &$0) } }
+        let asks = [self, other].map { runState in runState.asks.reduce(into: StateFingerprint()) { $1.mix(into: &$0) }
+        }
         return asks[0] == asks[1] && self.whereabouts == other.whereabouts && self.clocks == other.clocks
             && self.machine.doubts.count == other.machine.doubts.count
     }
 
     fileprivate var whereabouts: String {
         self.outcome.map { "ends as \($0.rawValue)" }
-            ?? "is at \(self.machine.stepsUnderWay.map { "'\($0)'" }.joined(separator: ", "))"
+            ?? "is at \(self.machine.runningSteps.map { "'\($0)'" }.joined(separator: ", "))"
     }
 }
 
@@ -183,7 +190,7 @@ extension ClusterModel.Progress {
         case .joins(let node): .joins(rules.name(node))
         case .catchesUp(let node): .catchesUp(rules.name(node))
         case .sessionExpires(let node): .sessionExpires(rules.name(node))
-        case .getsRoom(let node): .getsRoom(rules.name(node))
+        case .freesDisk(let node): .freesDisk(rules.name(node))
         }
     }
 }

@@ -15,14 +15,14 @@ package struct Trace: Sendable {
         package var runbook: String?
         package var text: String
         /// Whether it is an injected fault.
-        package var isBadLuck = false
+        package var isInjectedFault = false
         /// Lines of the lowest importance are left out first.
         var importance = 1
     }
 
     package var lines: [Line]
     package var violation: String
-    package var luck: FaultBudget
+    package var budget: FaultBudget
     /// The visited steps, for a diagram.
     package var path: [StepName]
     /// Whether a fresh machine that received the same events matched the search at every step.
@@ -30,7 +30,7 @@ package struct Trace: Sendable {
     /// Whether the replay ended in the same finding.
     package var isConfirmed: Bool
     /// How the trace differs in the simulator, or `nil` if it reaches the same violation there.
-    package var otherwiseSimulated: String?
+    package var simulatorDifference: String?
     /// The cost of the trace.
     ///
     /// Lower is better.
@@ -42,20 +42,20 @@ package struct Trace: Sendable {
     init(
         lines: [Line],
         violation: String,
-        luck: FaultBudget,
+        budget: FaultBudget,
         path: [StepName],
         isFaithful: Bool,
         isConfirmed: Bool,
-        otherwiseSimulated: String?,
+        simulatorDifference: String?,
         weight: SearchQueue.Layer
     ) {
         self.lines = Self.shortened(lines)
         self.violation = violation
-        self.luck = luck
+        self.budget = budget
         self.path = path
         self.isFaithful = isFaithful
         self.isConfirmed = isConfirmed
-        self.otherwiseSimulated = otherwiseSimulated
+        self.simulatorDifference = simulatorDifference
         self.weight = weight
     }
 
@@ -112,9 +112,9 @@ struct TraceBuilder {
     }
 
     /// Describes how the path to a state differs from the search on a fresh machine or in the simulator.
-    func difference(onTheWayTo state: Int) -> String? {
+    func difference(onPathTo state: Int) -> String? {
         let (states, choices) = self.way(to: state)
-        var replay = TraceReplay(self.explorer, world: self.explorer.world(of: states[0]))
+        var replay = TraceReplay(self.explorer, clusterState: self.explorer.clusterState(of: states[0]))
         for (state, choice) in zip(states, choices) {
             replay.compare(with: state)
             let moves = self.explorer.moves(of: state)
@@ -124,22 +124,22 @@ struct TraceBuilder {
             replay.follow(moves[choice].move)
         }
         replay.compare(with: state)
-        let difference = replay.isFaithful ? replay.simulated.parting : "replaying it gives a different state"
+        let difference = replay.isFaithful ? replay.simulated.divergence : "replaying it gives a different state"
         return difference.map { (replay.lines.map(\.text) + [$0]).joined(separator: "\n") }
     }
 
     func trace(of violation: Explorer.Violation) -> Trace {
         let (states, before) = self.way(to: violation.state)
         let choices = before + [violation.choice]
-        var replay = TraceReplay(self.explorer, world: self.explorer.world(of: states[0]))
-        var luck = FaultBudget()
+        var replay = TraceReplay(self.explorer, clusterState: self.explorer.clusterState(of: states[0]))
+        var budget = FaultBudget()
         for (state, choice) in zip(states, choices) {
             replay.compare(with: state)
             let moves = self.explorer.moves(of: state)
             guard moves.indices.contains(choice) else {
                 break
             }
-            luck = moves[choice].luck
+            budget = moves[choice].budget
             replay.follow(moves[choice].move)
         }
         // Several paths may reach the same run state, so take the description from the one that is shown.
@@ -147,12 +147,12 @@ struct TraceBuilder {
         return Trace(
             lines: replay.lines,
             violation: found?.text ?? violation.text,
-            luck: luck,
+            budget: budget,
             path: replay.path,
             isFaithful: replay.isFaithful,
             isConfirmed: found != nil || violation.property == .everyPathEnds,
-            otherwiseSimulated: replay.simulated.breaks(violation.property)
-                ? nil : replay.simulated.parting ?? "the same events happen, but the property holds",
+            simulatorDifference: replay.simulated.breaks(violation.property)
+                ? nil : replay.simulated.divergence ?? "the same events happen, but the property holds",
             weight: violation.weight
         )
     }
@@ -166,16 +166,17 @@ extension Verification {
     ///   - stride: The interval between the states whose paths are replayed.
     ///   - limit: The stride grows so that about this many states are compared at most.
     /// - Returns: The number of replayed paths, and a description of each one that differed from the search.
-    package func walkedAgain(every stride: Int, atMost limit: Int = .max) -> (ways: Int, differing: [String]) {
+    package func replayedPaths(every stride: Int, atMost limit: Int = .max) -> (alternatives: Int, differing: [String])
+    {
         let explorer = self.explored()
         let builder = TraceBuilder(explorer)
         let states = explorer.states
         let stride = max(stride, states.count / limit)
-        var (ways, differing) = (0, [String]())
+        var (alternatives, differing) = (0, [String]())
         for (number, state) in states.enumerated() where number % stride == 0 {
-            ways += 1
-            differing += builder.difference(onTheWayTo: state).map { [$0] } ?? []
+            alternatives += 1
+            differing += builder.difference(onPathTo: state).map { [$0] } ?? []
         }
-        return (ways, differing)
+        return (alternatives, differing)
     }
 }

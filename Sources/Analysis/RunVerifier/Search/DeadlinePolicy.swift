@@ -78,7 +78,7 @@ struct DeadlinePolicy: Sendable {
         guard machine.doubts.isEmpty else {
             return .always
         }
-        let isLate = machine.stepsUnderWay.first.map { self.late.contains($0.stepName) } ?? false
+        let isLate = machine.runningSteps.first.map { self.late.contains($0.stepName) } ?? false
         return isLate ? .always : self.crash
     }
 }

@@ -14,11 +14,11 @@ struct EnabledTransitions: Sendable {
             /// A transition whose target is a fixed edge of the run state.
             case edge(slot: Int)
             /// A probe answer, whose target depends on the cluster state.
-            case answer(look: Int)
+            case answer(visibility: Int)
             /// A probe answer that is wrong about one node.
             ///
             /// It stands for all the possible wrong answers.
-            case lies(look: Int, node: Int)
+            case lies(visibility: Int, node: Int)
         }
 
         var kind: Kind
@@ -42,7 +42,7 @@ struct EnabledTransitions: Sendable {
     }
 
     /// The part of the cluster state that an answer reveals.
-    struct Look: Sendable {
+    struct Visibility: Sendable {
         /// The search's number for the probe.
         var question: UInt32 = 0
         /// The bits of each node that the answer reveals.
@@ -61,16 +61,16 @@ struct EnabledTransitions: Sendable {
         /// The number of possible answers of each target.
         var options = 1
         /// The number of answer combinations for one output text.
-        var ways = 1
+        var alternatives = 1
         var targets: [Int?] = []
 
         /// Whether this combination is distinct from the earlier ones.
         ///
         /// All answers of a partitioned node look the same.
-        func isHeard(_ variant: Int, in world: AbstractCluster) -> Bool {
-            var rest = variant % self.ways
+        func isHeard(_ variant: Int, in clusterState: AbstractCluster) -> Bool {
+            var rest = variant % self.alternatives
             for target in self.targets {
-                if rest % self.options != 0, let target, world[target].isCut {
+                if rest % self.options != 0, let target, clusterState[target].isCut {
                     return false
                 }
                 rest /= self.options
@@ -90,7 +90,7 @@ struct EnabledTransitions: Sendable {
     }
 
     private(set) var drafts: [Draft] = []
-    private(set) var looks: [Look] = []
+    private(set) var visibilities: [Visibility] = []
     /// The probe of each pending answer.
     private(set) var questions: [Question] = []
     private(set) var slots = 0
@@ -110,32 +110,32 @@ struct EnabledTransitions: Sendable {
     private let readsReassigning: Bool
     private let live: PlanRelevance.Live
 
-    init(of desk: RunSearchState, _ setting: SearchSetting) {
-        self.outcome = desk.outcome
-        let live = desk.machine.ahead(setting.view)
+    init(of runState: RunSearchState, _ setting: SearchSetting) {
+        self.outcome = runState.outcome
+        let live = runState.machine.ahead(setting.view)
         self.live = live
-        self.ordersKafka = desk.outcome == nil && setting.readsMetadata(from: live)
+        self.ordersKafka = runState.outcome == nil && setting.readsMetadata(from: live)
         self.showsFollowers = setting.view.reads(anyOf: ClusterModel.leaderFields, from: live)
         self.showsLeader = self.showsFollowers || setting.view.reads(anyOf: ["mode"], from: live)
         self.readsReassigning = setting.view.reads(anyOf: ["reassigning"], from: live)
         self.textCount =
             setting.view.reads(anyOf: Oracle.textFields, from: live) ? setting.oracle.texts.count : 1
         let rules = setting.rules
-        guard desk.outcome == nil else {
+        guard runState.outcome == nil else {
             // Elections continue after the run, and may reveal its effects only then.
             self.readNodes = rules.mask(rules.members)
             self.keeps = setting.keeping(nil)
             return
         }
-        guard desk.hasBegun else {
+        guard runState.hasBegun else {
             self.addEdge(.started)
             return
         }
-        for (index, ask) in desk.asks.enumerated() {
+        for (index, ask) in runState.asks.enumerated() {
             self.readNodes |= self.add(ask, index, setting)
         }
-        self.addClocks(desk, setting)
-        for index in desk.machine.doubts.indices {
+        self.addClocks(runState, setting)
+        for index in runState.machine.doubts.indices {
             self.addEdge(.settled(index, happened: true))
             self.addEdge(.settled(index, happened: false))
         }
@@ -148,13 +148,15 @@ struct EnabledTransitions: Sendable {
         if !setting.assumptions.isReduced {
             self.readNodes = rules.mask(rules.kinds.indices)
         }
-        self.keeps = setting.keeping(desk.machine.ahead(setting.view))
+        self.keeps = setting.keeping(runState.machine.ahead(setting.view))
     }
 
-    private mutating func addClocks(_ desk: RunSearchState, _ setting: SearchSetting) {
-        let clocks = desk.clocks
+    private mutating func addClocks(_ runState: RunSearchState, _ setting: SearchSetting) {
+        let clocks = runState.clocks
         if let timer = clocks.timers.first {
-            let isGate = desk.asks.contains { if case .gate(let gate) = $0 { gate.deadline == timer } else { false } }
+            let isGate = runState.asks.contains {
+                if case .gate(let gate) = $0 { gate.deadline == timer } else { false }
+            }
             if !isGate || setting.assumptions.approvals.contains(.expired) {
                 self.addEdge(.timer)
             }
@@ -163,7 +165,7 @@ struct EnabledTransitions: Sendable {
             self.addEdge(.limit(index))
         }
         for (index, deadline) in clocks.deadlines.enumerated() {
-            switch setting.lateness.chance(of: deadline, desk.machine) {
+            switch setting.deadlinePolicy.chance(of: deadline, runState.machine) {
             case .never: break
             case .always: self.addEdge(.deadline(index))
             case .afterCrash:
@@ -188,10 +190,10 @@ struct EnabledTransitions: Sendable {
     // MARK: Pending requests
 
     /// Adds a request's transitions, and returns a bit mask of the nodes that it reads.
-    private mutating func add(_ ask: RunSearchState.Ask, _ index: Int, _ setting: SearchSetting) -> UInt16 {
+    private mutating func add(_ ask: RunSearchState.PendingRequest, _ index: Int, _ setting: SearchSetting) -> UInt16 {
         let rules = setting.rules
         switch ask {
-        case .look(_, let order):
+        case .visibility(_, let order):
             let targets = order.targets.map { rules.index(of: $0) }
             let asksCluster = if case .kafka = order.question { true } else { false }
             var others = asksCluster ? rules.brokers + rules.controllers + rules.members : []
@@ -199,7 +201,7 @@ struct EnabledTransitions: Sendable {
                 others = rules.members
             }
             let options = setting.oracle.options(for: order.question)
-            let ways = setting.oracle.combinations(for: order.question, targets: order.targets.count)
+            let alternatives = setting.oracle.combinations(for: order.question, targets: order.targets.count)
             var texts = setting.oracle.hasText(order.question) ? self.textCount : 1
             if case .kafka(let asked) = order.question, asked.contains(.replication), self.readsReassigning {
                 texts = 2
@@ -217,24 +219,32 @@ struct EnabledTransitions: Sendable {
             self.questions.append(
                 Question(words: order.question, targets: order.targets, live: ObjectIdentifier(self.live))
             )
-            self.addLook(index, targets, (options, ways, texts), shown, tellingOf: others, mayLie: mayLie, setting)
+            self.addProbe(
+                index,
+                targets,
+                (options, alternatives, texts),
+                shown,
+                reminderFor: others,
+                mayLie: mayLie,
+                setting
+            )
             // A broker's answer reveals only whether ZooKeeper has a quorum.
             for member in asksCluster ? rules.members.filter({ !targets.contains($0) }) : [] {
-                self.looks[self.looks.count - 1].mask[member] = NodeState.roleBits
+                self.visibilities[self.visibilities.count - 1].mask[member] = NodeState.roleBits
             }
             return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: asksCluster)
         case .observe(_, let nodes):
             let targets = nodes.map { rules.index(of: $0) }
             self.questions.append(Question(words: nil, targets: nodes, live: ObjectIdentifier(self.live)))
             let others = targets.contains { $0.map(rules.hasQuorumMonitor) ?? false } ? rules.controllers : []
-            self.addLook(index, targets, (1, 1, 1), NodeState.visibleBits, tellingOf: others, mayLie: true, setting)
+            self.addProbe(index, targets, (1, 1, 1), NodeState.visibleBits, reminderFor: others, mayLie: true, setting)
             for node in (targets.compactMap { $0 } + others) where rules.kinds[node] != .member {
-                self.looks[self.looks.count - 1].mask[node] = NodeState.monitoredBits
+                self.visibilities[self.visibilities.count - 1].mask[node] = NodeState.monitoredBits
             }
             return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: false)
         case .act:
             self.addEdge(.began(ask: index))
-            return setting.judgesTruth ? rules.mask(rules.kinds.indices) : 0
+            return setting.checksTrueState ? rules.mask(rules.kinds.indices) : 0
         case .running(let act, let isStopping): return self.addEndings(act, index, isStopping, setting)
         case .inquiry(let act, _, let hasHappened?):
             let target = act.target.flatMap { rules.index(of: $0) }
@@ -261,41 +271,41 @@ struct EnabledTransitions: Sendable {
             }
             return 0
         case .notice:
-            self.addEdge(.told(ask: index, isDelivered: true))
+            self.addEdge(.notified(ask: index, isDelivered: true))
             if setting.assumptions.faults > 0 {
-                self.addEdge(.told(ask: index, isDelivered: false), price: FaultBudget.fault)
+                self.addEdge(.notified(ask: index, isDelivered: false), price: FaultBudget.fault)
             }
             return 0
         }
     }
 
-    private mutating func addLook(
+    private mutating func addProbe(
         _ index: Int,
         _ targets: [Int?],
-        _ answers: (options: Int, ways: Int, texts: Int),
+        _ answers: (options: Int, alternatives: Int, texts: Int),
         _ shown: UInt16,
-        tellingOf others: [Int],
+        reminderFor others: [Int],
         mayLie: Bool,
         _ setting: SearchSetting
     ) {
-        var look = Look()
-        look.isShared = !others.isEmpty
-        look.showsLeader = self.showsLeader
+        var visibility = Visibility()
+        visibility.isShared = !others.isEmpty
+        visibility.showsLeader = self.showsLeader
         for node in targets.compactMap({ $0 }) + others {
-            look.mask[node] = shown
-            look.roles[node] = setting.rules.kinds[node] == .member ? NodeState.roleBits : 0
+            visibility.mask[node] = shown
+            visibility.roles[node] = setting.rules.kinds[node] == .member ? NodeState.roleBits : 0
         }
-        let variants = answers.ways * answers.texts
+        let variants = answers.alternatives * answers.texts
         if variants > 1 {
-            look.targets = targets
-            look.options = answers.options
-            look.ways = answers.ways
+            visibility.targets = targets
+            visibility.options = answers.options
+            visibility.alternatives = answers.alternatives
         }
-        self.looks.append(look)
-        let number = self.looks.count - 1
+        self.visibilities.append(visibility)
+        let number = self.visibilities.count - 1
         for variant in 0..<variants {
             self.drafts.append(
-                Draft(kind: .answer(look: number), move: .answer(ask: index, variant: variant, lie: nil))
+                Draft(kind: .answer(visibility: number), move: .answer(ask: index, variant: variant, lie: nil))
             )
         }
         guard mayLie, setting.assumptions.lies > 0 else {
@@ -303,10 +313,10 @@ struct EnabledTransitions: Sendable {
         }
         for (position, target) in targets.enumerated() {
             if let target {
-                let lie = Move.FalseReport(target: position, guise: 0)
+                let lie = Move.FalseReport(target: position, appearance: 0)
                 self.drafts.append(
                     Draft(
-                        kind: .lies(look: number, node: target),
+                        kind: .lies(visibility: number, node: target),
                         move: .answer(ask: index, variant: 0, lie: lie),
                         price: FaultBudget.lie
                     )
@@ -348,7 +358,7 @@ struct EnabledTransitions: Sendable {
         }
         if setting.assumptions.faults > 0 {
             let bad: [Move.Ending] =
-                act.effectClass.changesTheWorld
+                act.effectClass.isMutating
                 ? [.failed, .timedOut, .timedOutAfterwards, .doubtfulAndDone, .doubtful]
                 : [.failed, .timedOut, .doubtful]
             for ending in bad {

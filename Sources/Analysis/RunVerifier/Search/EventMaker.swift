@@ -13,7 +13,7 @@ struct EventMaker: Sendable {
     private let rules: ClusterModel
     private let oracle: Oracle
     private let checksPorts: Bool
-    private var known: [Look: [String: Fact]] = [:]
+    private var known: [Visibility: [String: Fact]] = [:]
 
     init(_ setting: SearchSetting) {
         self.rules = setting.rules
@@ -21,26 +21,31 @@ struct EventMaker: Sendable {
         self.checksPorts = setting.assumptions.isConfigured
     }
 
-    mutating func event(for move: Move, at desk: RunSearchState, _ world: AbstractCluster) -> RunSearchState.Event {
+    mutating func event(
+        for move: Move,
+        at runState: RunSearchState,
+        _ clusterState: AbstractCluster
+    ) -> RunSearchState.Event {
         switch move {
         case .started: .started
         case .resumed: .resumed
         case .cancelled: .cancelled
-        case .answer(let ask, let variant, let lie): .answer(ask, self.reports(desk.asks[ask], variant, lie, world))
+        case .answer(let ask, let variant, let lie):
+            .answer(ask, self.reports(runState.asks[ask], variant, lie, clusterState))
         case .began(let ask): .began(ask)
         case .ended(let ask, let ending):
-            .ended(ask, self.report(desk.asks[ask], ending), hasHappened: ending.takesEffect)
+            .ended(ask, self.report(runState.asks[ask], ending), hasHappened: ending.takesEffect)
         case .printed(let ask, let text):
-            .ended(ask, self.report(desk.asks[ask], .done, printing: text), hasHappened: true)
+            .ended(ask, self.report(runState.asks[ask], .done, printing: text), hasHappened: true)
         case .exited(let ask, let status):
             .ended(
                 ask,
                 CommandReport(.exited(status: status)),
-                hasHappened: desk.asks[ask].act?.isDone(with: status) ?? false
+                hasHappened: runState.asks[ask].act?.isDone(with: status) ?? false
             )
         case .granted(let ask): .granted(ask)
         case .denied(let ask): .denied(ask)
-        case .told(let ask, let isDelivered): .told(ask, isDelivered: isDelivered)
+        case .notified(let ask, let isDelivered): .notified(ask, isDelivered: isDelivered)
         case .timer: .timer
         case .limit(let index): .limit(index)
         case .deadline(let index): .deadline(index)
@@ -49,7 +54,11 @@ struct EventMaker: Sendable {
         }
     }
 
-    private func report(_ ask: RunSearchState.Ask, _ ending: Move.Ending, printing text: Int = 0) -> CommandReport {
+    private func report(
+        _ ask: RunSearchState.PendingRequest,
+        _ ending: Move.Ending,
+        printing text: Int = 0
+    ) -> CommandReport {
         guard let act = ask.act else {
             preconditionFailure("only acts end")
         }
@@ -58,10 +67,10 @@ struct EventMaker: Sendable {
     }
 
     private mutating func reports(
-        _ ask: RunSearchState.Ask,
+        _ ask: RunSearchState.PendingRequest,
         _ variant: Int,
         _ lie: Move.FalseReport?,
-        _ world: AbstractCluster
+        _ clusterState: AbstractCluster
     ) -> [ProbeReport] {
         switch ask {
         case .observe(_, let nodes):
@@ -69,28 +78,29 @@ struct EventMaker: Sendable {
                 guard let index = self.rules.index(of: name) else {
                     return ProbeReport(target: name, facts: ClusterModel.silence)
                 }
-                let node = self.seen(index, position, lie, world)
-                return ProbeReport(target: name, facts: self.observedFacts(of: index, node, world))
+                let node = self.seen(index, position, lie, clusterState)
+                return ProbeReport(target: name, facts: self.observedFacts(of: index, node, clusterState))
             }
-        case .look(_, let order):
+        case .visibility(_, let order):
             let options = self.oracle.options(for: order.question)
-            let ways = self.oracle.combinations(for: order.question, targets: order.targets.count)
+            let alternatives = self.oracle.combinations(for: order.question, targets: order.targets.count)
             // The variants beyond the combinations choose a text, or for the kafka probe whether partitions are being reassigned.
             let hasText = self.oracle.hasText(order.question)
-            let text = hasText ? self.oracle.texts[variant / ways] : ""
+            let text = hasText ? self.oracle.texts[variant / alternatives] : ""
             guard !order.targets.isEmpty else {
-                let facts = self.oracle.facts(variant % ways, saying: text, for: order.question) ?? ClusterModel.silence
+                let facts =
+                    self.oracle.facts(variant % alternatives, saying: text, for: order.question) ?? ClusterModel.silence
                 return [ProbeReport(target: nil, facts: facts)]
             }
-            var rest = variant % ways
+            var rest = variant % alternatives
             return order.targets.enumerated().map { position, name in
                 let option = rest % options
                 rest /= options
                 var said = self.oracle.facts(option, saying: text, for: order.question)
-                if !hasText, variant >= ways {
+                if !hasText, variant >= alternatives {
                     said?["reassigning"] = .int(1)
                 }
-                return self.report(name, order.question, said, position, lie, world)
+                return self.report(name, order.question, said, position, lie, clusterState)
             }
         case .act, .running, .inquiry, .gate, .notice: return []
         }
@@ -102,7 +112,7 @@ struct EventMaker: Sendable {
         _ said: [String: Fact]?,
         _ position: Int,
         _ lie: Move.FalseReport?,
-        _ world: AbstractCluster
+        _ clusterState: AbstractCluster
     ) -> ProbeReport {
         guard let index = self.rules.index(of: name) else {
             return ProbeReport(target: name, facts: ClusterModel.silence)
@@ -110,11 +120,11 @@ struct EventMaker: Sendable {
         if self.checksPorts, let facts = question.missingPortFacts(on: self.rules.inventory.nodes[index]) {
             return ProbeReport(target: name, facts: facts)
         }
-        let node = self.seen(index, position, lie, world)
+        let node = self.seen(index, position, lie, clusterState)
         if !node.isCut, node.phase != .up, question.isServed(by: self.rules.inventory.nodes[index]) {
             return ProbeReport(target: name, facts: ProbeRequest.Question.refusedFacts)
         }
-        var facts = self.facts(of: index, asking: question, node, world)
+        var facts = self.facts(of: index, asking: question, node, clusterState)
         if let said, !node.isCut {
             switch question {
             case .ssh, .http, .generic: facts = said
@@ -128,60 +138,70 @@ struct EventMaker: Sendable {
     }
 
     /// A cache key: the probe and the part of the cluster state that its answer can reveal.
-    private struct Look: Hashable {
+    private struct Visibility: Hashable {
         let question: UInt64
-        var world = AbstractCluster()
+        var clusterState = AbstractCluster()
 
         func hash(into hasher: inout Hasher) {
-            hasher.combine(self.question ^ self.world.spread)
+            hasher.combine(self.question ^ self.clusterState.spread)
         }
     }
 
     /// The maximum number of cached answers.
     private static let knownLimit = 10_000
 
-    private mutating func answer(to look: Look, _ make: (ClusterModel) -> [String: Fact]) -> [String: Fact] {
-        if let facts = self.known[look] {
+    private mutating func answer(to visibility: Visibility, _ make: (ClusterModel) -> [String: Fact]) -> [String: Fact]
+    {
+        if let facts = self.known[visibility] {
             return facts
         }
         let facts = make(self.rules)
         if self.known.count >= Self.knownLimit {
             self.known.removeAll(keepingCapacity: true)
         }
-        self.known[look] = facts
+        self.known[visibility] = facts
         return facts
     }
 
-    private mutating func observedFacts(of index: Int, _ node: NodeState, _ world: AbstractCluster) -> [String: Fact] {
-        var look = Look(question: UInt64(index) << 32 | UInt64(node.visible))
+    private mutating func observedFacts(
+        of index: Int,
+        _ node: NodeState,
+        _ clusterState: AbstractCluster
+    ) -> [String: Fact] {
+        var visibility = Visibility(question: UInt64(index) << 32 | UInt64(node.visible))
         for other in self.rules.controllers.contains(index) ? self.rules.controllers : [] {
-            look.world.nodes[other] = world[other].visible
+            visibility.clusterState.nodes[other] = clusterState[other].visible
         }
-        return self.answer(to: look) { $0.observedFacts(of: index, node, world) }
+        return self.answer(to: visibility) { $0.observedFacts(of: index, node, clusterState) }
     }
 
     private mutating func facts(
         of index: Int,
         asking question: ProbeRequest.Question,
         _ node: NodeState,
-        _ world: AbstractCluster
+        _ clusterState: AbstractCluster
     ) -> [String: Fact] {
-        var look = Look(question: UInt64(index) << 32 | UInt64(node.visible))
+        var visibility = Visibility(question: UInt64(index) << 32 | UInt64(node.visible))
         switch question {
         case .zookeeper(let asked):
-            let followers = node.role == .leading ? UInt64(self.rules.followers(world)) : 0
-            look = Look(
-                question: look.question | followers << 16 | 1 << 40 | Self.mask(asked, ZooKeeperProbeSpec.allCases)
+            let followers = node.role == .leading ? UInt64(self.rules.followers(clusterState)) : 0
+            visibility = Visibility(
+                question: visibility.question | followers << 16 | 1 << 40 | Self.mask(
+                    asked,
+                    ZooKeeperProbeSpec.allCases
+                )
                     << 44
             )
         case .kafka(let asked):
-            look = Look(question: look.question | 2 << 40 | Self.mask(asked, KafkaProbeSpec.allCases) << 44)
+            visibility = Visibility(
+                question: visibility.question | 2 << 40 | Self.mask(asked, KafkaProbeSpec.allCases) << 44
+            )
             // A broker also reports on other nodes.
-            look.world.nodes = world.nodes & SIMD16(repeating: NodeState.visibleBits)
+            visibility.clusterState.nodes = clusterState.nodes & SIMD16(repeating: NodeState.visibleBits)
         case .tcp, .http, .ssh, .generic:
-            return self.rules.facts(of: index, asking: question, node, world)
+            return self.rules.facts(of: index, asking: question, node, clusterState)
         }
-        return self.answer(to: look) { $0.facts(of: index, asking: question, node, world) }
+        return self.answer(to: visibility) { $0.facts(of: index, asking: question, node, clusterState) }
     }
 
     /// Returns a bit mask of the elements of `all` that are in `asked`.
@@ -193,11 +213,16 @@ struct EventMaker: Sendable {
         return mask
     }
 
-    private func seen(_ index: Int, _ position: Int, _ lie: Move.FalseReport?, _ world: AbstractCluster) -> NodeState {
+    private func seen(
+        _ index: Int,
+        _ position: Int,
+        _ lie: Move.FalseReport?,
+        _ clusterState: AbstractCluster
+    ) -> NodeState {
         guard let lie, lie.target == position else {
-            return world[index]
+            return clusterState[index]
         }
-        return self.rules.guises(of: index, in: world)[lie.guise].state
+        return self.rules.appearances(of: index, in: clusterState)[lie.appearance].state
     }
 }
 
@@ -207,19 +232,22 @@ extension PropertyRules {
         _ act: Action,
         _ machine: RunMachine,
         _ rules: ClusterModel,
-        _ world: AbstractCluster
+        _ clusterState: AbstractCluster
     ) -> [Finding] {
         let reports = rules.kinds.indices.map { index in
-            ProbeReport(target: rules.name(index), facts: rules.observedFacts(of: index, world[index], world))
+            ProbeReport(
+                target: rules.name(index),
+                facts: rules.observedFacts(of: index, clusterState[index], clusterState)
+            )
         }
-        return self.truthFindings(act, machine, seeing: reports) { rules.trouble(in: world) }
+        return self.truthFindings(act, machine, seeing: reports) { rules.problem(in: clusterState) }
     }
 
     func truthFindings(
         _ act: Action,
         _ machine: RunMachine,
         seeing reports: [ProbeReport],
-        trouble: () -> String
+        problem: () -> String
     ) -> [Finding] {
         self.nevers.filter { $0.isAboutTruth && self.places.steps(act.step).contains($0.step) }.compactMap { never in
             switch machine.verdict(on: never.condition, seeing: reports) {
@@ -227,7 +255,7 @@ extension PropertyRules {
             case .fails:
                 Finding(
                     property: never.property,
-                    text: "the condition was false in the actual cluster: \(trouble())"
+                    text: "the condition was false in the actual cluster: \(problem())"
                 )
             case .unknown(let reason): Finding(property: never.property, text: "the condition is unknown: \(reason)")
             }

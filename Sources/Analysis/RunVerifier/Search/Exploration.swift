@@ -20,14 +20,14 @@ package struct Exploration: Sendable {
     package var found = 0
     package var transitions = 0
     /// The number of distinct run states.
-    package var desks = 0
+    package var runStates = 0
     /// The number of distinct cluster states.
-    package var worlds = 0
+    package var clusterStates = 0
     package var machineSteps = 0
     package var bytesPerState = 0
     package var ending = Ending.complete
     /// The number of states by total injected faults.
-    package var statesByLuck: [Int] = []
+    package var statesByFaults: [Int] = []
     /// The number of states by innermost running step.
     package var statesByStep: [StepName: Int] = [:]
     package var reached: Set<StepName> = []
@@ -40,24 +40,24 @@ package struct Exploration: Sendable {
     init(of explorer: Explorer) {
         for part in explorer.parts {
             self.transitions += part.transitions
-            self.desks += part.desks.count
+            self.runStates += part.runStates.count
             self.machineSteps += part.machineSteps
-            self.worlds = max(self.worlds, part.worlds.count)
+            self.clusterStates = max(self.clusterStates, part.clusterStates.count)
             self.bytesPerState = max(self.bytesPerState, part.store.bytesPerState)
             self.found += part.store.count
             self.reached.formUnion(part.reached)
             self.acting.formUnion(part.acting)
             self.decisions.formUnion(part.decisions)
             self.outcomes.formUnion(part.outcomes)
-            for (luck, count) in part.statesByLuck.enumerated() {
-                while self.statesByLuck.count <= luck {
-                    self.statesByLuck.append(0)
+            for (budget, count) in part.statesByFaults.enumerated() {
+                while self.statesByFaults.count <= budget {
+                    self.statesByFaults.append(0)
                 }
-                self.statesByLuck[luck] += count
+                self.statesByFaults[budget] += count
             }
             self.statesByStep.merge(part.statesByStep) { $0 + $1 }
         }
-        self.states = self.statesByLuck.reduce(0, +)
+        self.states = self.statesByFaults.reduce(0, +)
         switch explorer.ending {
         case .complete: self.ending = .complete
         case .stateLimit: self.ending = .stateLimit
@@ -69,7 +69,7 @@ package struct Exploration: Sendable {
     }
 
     /// Returns the steps with the most states, in descending order.
-    package func crowdedSteps(_ limit: Int) -> [(step: StepName, states: Int)] {
+    package func stepsWithMostStates(_ limit: Int) -> [(step: StepName, states: Int)] {
         self.statesByStep.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.prefix(limit).map { ($0.key, $0.value) }
     }
 
@@ -81,13 +81,13 @@ package struct Exploration: Sendable {
 extension SearchShard {
     /// The number of states by innermost running step.
     fileprivate var statesByStep: [StepName: Int] {
-        var counts = [Int](repeating: 0, count: self.desks.count)
+        var counts = [Int](repeating: 0, count: self.runStates.count)
         for index in 0..<self.store.count {
-            counts[Int(self.store.key(at: index).desk)] += 1
+            counts[Int(self.store.key(at: index).runState)] += 1
         }
         var byStep: [StepName: Int] = [:]
-        for (desk, count) in zip(self.desks, counts) {
-            if let key = desk.machine.stepsUnderWay.last {
+        for (runState, count) in zip(self.runStates, counts) {
+            if let key = runState.machine.runningSteps.last {
                 byStep[self.setting.properties.places.step(key), default: 0] += count
             }
         }

@@ -48,59 +48,59 @@ struct Explorer: Sendable {
 
     static let partCount = 2
     /// The minimum number of states for which a second core pays off.
-    private static let worthSharing = 32
+    private static let minStatesForParallelism = 32
 
     let setting: SearchSetting
     private(set) var parts: [SearchShard]
     private(set) var ending = Ending.complete
 
-    init(_ binding: RunBinding, _ assumptions: Assumptions, lateness: DeadlinePolicy) {
-        let setting = SearchSetting(binding, assumptions, lateness: lateness)
+    init(_ binding: RunBinding, _ assumptions: Assumptions, deadlinePolicy: DeadlinePolicy) {
+        let setting = SearchSetting(binding, assumptions, deadlinePolicy: deadlinePolicy)
         self.setting = setting
         self.parts = (0..<Self.partCount).map { SearchShard(setting, number: $0, of: Self.partCount) }
     }
 
-    /// Explores all states, calling `mayGoOn` periodically to check the memory limit.
+    /// Explores all states, calling `shouldContinue` periodically to check the memory limit.
     mutating func explore(
-        from worlds: [AbstractCluster],
-        with crew: @escaping ParallelRunner,
-        while mayGoOn: @escaping @Sendable () -> Bool
+        from clusterStates: [AbstractCluster],
+        with runner: @escaping ParallelRunner,
+        while shouldContinue: @escaping @Sendable () -> Bool
     ) {
-        let desk = RunSearchState(self.setting.binding)
-        let desktops = self.parts.map { RunStateTable($0) }
+        let runState = RunSearchState(self.setting.binding)
+        let stateTables = self.parts.map { RunStateTable($0) }
         // Release the references, so that the shards are mutated in place.
         self.parts = []
-        for desktop in desktops {
-            desktop.part.withLock { $0.begin(with: desk, in: worlds) }
+        for stateTable in stateTables {
+            stateTable.part.withLock { $0.begin(with: runState, in: clusterStates) }
         }
         let limit = self.setting.assumptions.stateLimit
-        while let layer = desktops.compactMap({ $0.part.withLock { $0.queue.next } }).min() {
-            guard desktops.reduce(0, { $0 + $1.part.withLock { $0.store.count } }) <= limit else {
+        while let layer = stateTables.compactMap({ $0.part.withLock { $0.queue.next } }).min() {
+            guard stateTables.reduce(0, { $0 + $1.part.withLock { $0.store.count } }) <= limit else {
                 self.ending = .stateLimit
                 break
             }
-            let waiting = desktops.reduce(0) { $0 + $1.part.withLock { $0.queue.waiting(at: layer) } }
-            let helpers: ParallelRunner = waiting < Self.worthSharing ? Self.alone : crew
-            helpers(desktops.count) { number in
-                desktops[number].part.withLock { $0.expand(layer, while: mayGoOn) }
+            let waiting = stateTables.reduce(0) { $0 + $1.part.withLock { $0.queue.waiting(at: layer) } }
+            let helpers: ParallelRunner = waiting < Self.minStatesForParallelism ? Self.alone : runner
+            helpers(stateTables.count) { number in
+                stateTables[number].part.withLock { $0.expand(layer, while: shouldContinue) }
             }
-            let mail = desktops.indices.map { receiver in
-                desktops.map { sender in sender.part.withLock { $0.mail.takeMail(for: receiver) } }
+            let mail = stateTables.indices.map { receiver in
+                stateTables.map { sender in sender.part.withLock { $0.mail.takeMail(for: receiver) } }
             }
-            helpers(desktops.count) { number in
-                desktops[number].part.withLock { part in
+            helpers(stateTables.count) { number in
+                stateTables[number].part.withLock { part in
                     for (sender, letters) in mail[number].enumerated() {
                         part.receive(letters, from: sender, depth: layer.depth + 1)
                     }
                 }
             }
-            let endings = desktops.map { $0.part.withLock { $0.ending } }
+            let endings = stateTables.map { $0.part.withLock { $0.ending } }
             self.ending = endings.first { $0 != .complete } ?? .complete
             guard self.ending == .complete else {
                 break
             }
         }
-        self.parts = desktops.map { $0.part.withLock { $0 } }
+        self.parts = stateTables.map { $0.part.withLock { $0 } }
     }
 
     static let alone: ParallelRunner = { count, body in
@@ -124,31 +124,31 @@ struct Explorer: Sendable {
     }
 
     /// Returns a state's moves in the search's order.
-    func moves(of state: Int) -> [(move: Move, luck: FaultBudget)] {
+    func moves(of state: Int) -> [(move: Move, budget: FaultBudget)] {
         let place = self.find(state)
         var part = self.parts[place.part]
         part.fill(from: part.store.key(at: place.index), part.store.price(at: place.index))
         return part.choices.map { ($0.move, FaultBudget(packed: $0.price)) }
     }
 
-    func world(of state: Int) -> AbstractCluster {
+    func clusterState(of state: Int) -> AbstractCluster {
         let place = self.find(state)
         let part = self.parts[place.part]
-        return part.worlds[part.store.key(at: place.index).world]
+        return part.clusterStates[part.store.key(at: place.index).clusterState]
     }
 
     /// Reduces a cluster state to the part that is relevant in this search state.
-    func settled(_ world: AbstractCluster, at state: Int) -> AbstractCluster {
+    func settled(_ clusterState: AbstractCluster, at state: Int) -> AbstractCluster {
         let place = self.find(state)
         let part = self.parts[place.part]
-        let desk = part.store.key(at: place.index).desk
-        return part.worlds.settled(world, part.places[Int(desk)].keeping)
+        let runState = part.store.key(at: place.index).runState
+        return part.clusterStates.settled(clusterState, part.places[Int(runState)].keeping)
     }
 
     func fingerprint(of state: Int) -> StateFingerprint {
         let place = self.find(state)
         let part = self.parts[place.part]
-        return self.setting.fingerprint(of: part.desks[Int(part.store.key(at: place.index).desk)])
+        return self.setting.fingerprint(of: part.runStates[Int(part.store.key(at: place.index).runState)])
     }
 
     var violations: [Violation] {

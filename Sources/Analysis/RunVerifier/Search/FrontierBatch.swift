@@ -7,16 +7,16 @@ import RunCore
 struct FrontierBatch: Sendable {
     /// A state, identified by the sender's numbers for its run state and cluster state.
     struct FrontierState: BitwiseCopyable, Sendable {
-        var desk: UInt32
-        var world: UInt32
+        var runState: UInt32
+        var clusterState: UInt32
         var parent: UInt32
         var price: UInt16
         var choice: UInt16
     }
 
     /// The run states that are sent for the first time.
-    var desks: [(fingerprint: StateFingerprint, desk: RunSearchState)] = []
-    var worlds: ContiguousArray<AbstractCluster> = []
+    var runStates: [(fingerprint: StateFingerprint, runState: RunSearchState)] = []
+    var clusterStates: ContiguousArray<AbstractCluster> = []
     var letters: ContiguousArray<FrontierState> = []
 }
 
@@ -31,55 +31,55 @@ struct FrontierOutbox: Sendable {
 
     private var out: [FrontierBatch]
     /// The run states of other shards, in the order in which this shard found them.
-    private var strangers: ContiguousArray<RemoteShard> = []
+    private var unexpectedOnes: ContiguousArray<RemoteShard> = []
     private var introduced: [UInt32]
     /// The number under which each cluster state was sent, by receiver and local number.
-    private var worldsSent: [ContiguousArray<UInt32>]
-    private var worldsIntroduced: [UInt32]
+    private var sentClusterStates: [ContiguousArray<UInt32>]
+    private var introducedClusterStates: [UInt32]
     /// The local number, by sender and the sender's number.
-    private var desksKnown: [ContiguousArray<UInt32>]
-    private var worldsKnown: [ContiguousArray<UInt32>]
+    private var knownRunStates: [ContiguousArray<UInt32>]
+    private var knownClusterStates: [ContiguousArray<UInt32>]
 
     init(_ partCount: Int) {
         self.out = [FrontierBatch](repeating: FrontierBatch(), count: partCount)
         self.introduced = [UInt32](repeating: 0, count: partCount)
-        self.worldsSent = [ContiguousArray<UInt32>](repeating: [], count: partCount)
-        self.worldsIntroduced = [UInt32](repeating: 0, count: partCount)
-        self.desksKnown = self.worldsSent
-        self.worldsKnown = self.worldsSent
+        self.sentClusterStates = [ContiguousArray<UInt32>](repeating: [], count: partCount)
+        self.introducedClusterStates = [UInt32](repeating: 0, count: partCount)
+        self.knownRunStates = self.sentClusterStates
+        self.knownClusterStates = self.sentClusterStates
     }
 
     // MARK: Sending
 
     /// Sends a run state to its owner, and returns its local number.
-    mutating func introduce(_ desk: RunSearchState, _ fingerprint: StateFingerprint, to owner: Int) -> UInt32 {
-        self.out[owner].desks.append((fingerprint, desk))
-        self.strangers.append(RemoteShard(owner: owner, number: self.introduced[owner]))
+    mutating func introduce(_ runState: RunSearchState, _ fingerprint: StateFingerprint, to owner: Int) -> UInt32 {
+        self.out[owner].runStates.append((fingerprint, runState))
+        self.unexpectedOnes.append(RemoteShard(owner: owner, number: self.introduced[owner]))
         self.introduced[owner] += 1
-        return UInt32(self.strangers.count - 1)
+        return UInt32(self.unexpectedOnes.count - 1)
     }
 
     mutating func post(
-        to desk: UInt32,
-        _ world: UInt32,
+        to runState: UInt32,
+        _ clusterState: UInt32,
         _ known: AbstractCluster,
         parent: Int,
         price: UInt16,
         _ choice: Int
     ) {
-        let stranger = self.strangers[Int(desk)]
-        let owner = stranger.owner
-        while self.worldsSent[owner].count <= Int(world) {
-            self.worldsSent[owner].append(.max)
+        let unexpected = self.unexpectedOnes[Int(runState)]
+        let owner = unexpected.owner
+        while self.sentClusterStates[owner].count <= Int(clusterState) {
+            self.sentClusterStates[owner].append(.max)
         }
-        if self.worldsSent[owner][Int(world)] == .max {
-            self.worldsSent[owner][Int(world)] = self.worldsIntroduced[owner]
-            self.worldsIntroduced[owner] += 1
-            self.out[owner].worlds.append(known)
+        if self.sentClusterStates[owner][Int(clusterState)] == .max {
+            self.sentClusterStates[owner][Int(clusterState)] = self.introducedClusterStates[owner]
+            self.introducedClusterStates[owner] += 1
+            self.out[owner].clusterStates.append(known)
         }
         let letter = FrontierBatch.FrontierState(
-            desk: stranger.number,
-            world: self.worldsSent[owner][Int(world)],
+            runState: unexpected.number,
+            clusterState: self.sentClusterStates[owner][Int(clusterState)],
             parent: UInt32(parent),
             price: price,
             choice: UInt16(choice)
@@ -94,15 +94,15 @@ struct FrontierOutbox: Sendable {
 
     // MARK: Receiving
 
-    mutating func know(_ desk: UInt32, from other: Int) {
-        self.desksKnown[other].append(desk)
+    mutating func know(_ runState: UInt32, from other: Int) {
+        self.knownRunStates[other].append(runState)
     }
 
-    mutating func know(world: UInt32, from other: Int) {
-        self.worldsKnown[other].append(world)
+    mutating func know(clusterState: UInt32, from other: Int) {
+        self.knownClusterStates[other].append(clusterState)
     }
 
-    func read(_ letter: FrontierBatch.FrontierState, from other: Int) -> (desk: UInt32, world: UInt32) {
-        (self.desksKnown[other][Int(letter.desk)], self.worldsKnown[other][Int(letter.world)])
+    func read(_ letter: FrontierBatch.FrontierState, from other: Int) -> (runState: UInt32, clusterState: UInt32) {
+        (self.knownRunStates[other][Int(letter.runState)], self.knownClusterStates[other][Int(letter.clusterState)])
     }
 }

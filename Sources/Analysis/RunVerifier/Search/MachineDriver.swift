@@ -36,15 +36,15 @@ extension SearchShard {
     fileprivate mutating func drive(_ index: Int, _ runs: inout Set<StateFingerprint>) -> Int {
         let state = self.store.key(at: index)
         self.fill(from: state, self.store.price(at: index))
-        let world = self.worlds[state.world]
+        let clusterState = self.clusterStates[state.clusterState]
         var taken = 0
-        for choice in self.choices where !choice.move.isOfTheWorld {
-            var desk = self.desks[Int(state.desk)]
-            let event = self.maker.event(for: choice.move, at: desk, world)
-            guard (try? desk.handle(event, self.setting.properties)) != nil else {
+        for choice in self.choices where !choice.move.isClusterEvent {
+            var runState = self.runStates[Int(state.runState)]
+            let event = self.maker.event(for: choice.move, at: runState, clusterState)
+            guard (try? runState.handle(event, self.setting.properties)) != nil else {
                 continue
             }
-            runs.insert(self.setting.fingerprint(of: desk))
+            runs.insert(self.setting.fingerprint(of: runState))
             taken += 1
         }
         return taken

@@ -24,7 +24,7 @@ enum Move: Hashable, Sendable {
     case exited(ask: Int, status: Int)
     case granted(ask: Int)
     case denied(ask: Int)
-    case told(ask: Int, isDelivered: Bool)
+    case notified(ask: Int, isDelivered: Bool)
     case timer
     case limit(Int)
     case deadline(Int)
@@ -32,7 +32,7 @@ enum Move: Hashable, Sendable {
 
     struct FalseReport: Hashable, Sendable {
         var target: Int
-        var guise: Int
+        var appearance: Int
     }
 
     /// A command's outcome, and whether it took effect.
@@ -77,10 +77,10 @@ enum Move: Hashable, Sendable {
 }
 
 extension Move {
-    var isOfTheWorld: Bool {
+    var isClusterEvent: Bool {
         switch self {
         case .fault, .progress: true
-        case .started, .resumed, .cancelled, .answer, .began, .ended, .printed, .exited, .granted, .denied, .told,
+        case .started, .resumed, .cancelled, .answer, .began, .ended, .printed, .exited, .granted, .denied, .notified,
             .timer,
             .limit, .deadline, .settled:
             false

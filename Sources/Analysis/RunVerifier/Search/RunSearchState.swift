@@ -11,8 +11,8 @@ import RunVocabulary
 /// ids.
 struct RunSearchState: Sendable {
     /// A pending request of the run.
-    enum Ask: Hashable, Sendable {
-        indirect case look(RequestID, ProbeRequest)
+    enum PendingRequest: Hashable, Sendable {
+        indirect case visibility(RequestID, ProbeRequest)
         case observe(RequestID, [NodeName])
         /// An action that is decided but has no *began* record yet.
         indirect case act(Action)
@@ -39,7 +39,7 @@ struct RunSearchState: Sendable {
         case ended(Int, CommandReport, hasHappened: Bool)
         case granted(Int)
         case denied(Int)
-        case told(Int, isDelivered: Bool)
+        case notified(Int, isDelivered: Bool)
         case timer
         case limit(Int)
         case deadline(Int)
@@ -47,7 +47,7 @@ struct RunSearchState: Sendable {
     }
 
     private(set) var machine: RunMachine
-    private(set) var asks: [Ask] = []
+    private(set) var asks: [PendingRequest] = []
     private(set) var memory: PropertyMonitor
     private(set) var now = Instant(milliseconds: 0)
     /// The effects of the last event, for traces and properties.
@@ -55,11 +55,11 @@ struct RunSearchState: Sendable {
     private(set) var findings: [Finding] = []
     private(set) var hasBegun = false
     /// The true outcomes of the actions that ended in doubt, kept while the run may still query them.
-    private var fates: [Fate] = []
+    private var trueOutcomes: [TrueOutcome] = []
     /// The machine's clocks, cached since the last event.
     private var readClocks: RunMachine.Clocks?
 
-    private struct Fate: Sendable {
+    private struct TrueOutcome: Sendable {
         let act: Action
         let hasHappened: Bool
     }
@@ -87,7 +87,7 @@ struct RunSearchState: Sendable {
         for ask in self.asks {
             ask.mix(into: &fingerprint)
         }
-        for fate in self.fates {
+        for fate in self.trueOutcomes {
             fate.act.mix(8, fate.hasHappened, into: &fingerprint)
         }
         return fingerprint
@@ -119,13 +119,13 @@ struct RunSearchState: Sendable {
         {
             self.now = self.now + act.timeout
         }
-        let news = self.news(of: event)
+        let update = self.update(of: event)
         self.readClocks = nil
         if case .started = event {
             self.hasBegun = true
         }
-        let isOpen = ending.map { self.machine.stepsUnderWay.contains($0.step) } ?? false
-        let effects = try self.machine.handle(news)
+        let isOpen = ending.map { self.machine.runningSteps.contains($0.step) } ?? false
+        let effects = try self.machine.handle(update)
         if case .ended(_, let report, _) = event, let act = ending {
             let isIgnored = effects.contains { if case .note(.ignored(.notWaitedFor)) = $0 { true } else { false } }
             self.memory.end(act, report, isWaitedFor: isOpen && !isIgnored, rules)
@@ -135,15 +135,15 @@ struct RunSearchState: Sendable {
             self.withdrawActs(rules) { _ in true }
             self.asks = []
         }
-        self.memory.take(news, rules)
+        self.memory.take(update, rules)
         for index in effects.indices {
             self.take(effects[index], rules)
         }
         self.effects = effects
-        self.memory.forgetIterations(thatAreOverIn: self.machine)
-        if !self.fates.isEmpty {
+        self.memory.discardIterations(thatAreOverIn: self.machine)
+        if !self.trueOutcomes.isEmpty {
             let acts = self.machine.actsInDoubt
-            self.fates.removeAll { !acts.contains($0.act.effect) }
+            self.trueOutcomes.removeAll { !acts.contains($0.act.effect) }
         }
     }
 
@@ -153,11 +153,11 @@ struct RunSearchState: Sendable {
         }
         let ask = self.asks[index]
         let known: Bool? = if case .inquiry(_, _, let known) = ask { known } else { nil }
-        self.fates.append(Fate(act: Self.act(ask), hasHappened: known ?? hasHappened))
+        self.trueOutcomes.append(TrueOutcome(act: Self.act(ask), hasHappened: known ?? hasHappened))
     }
 
     /// Converts the event for the machine, and removes the request that it answers.
-    private mutating func news(of event: Event) -> RunEvent {
+    private mutating func update(of event: Event) -> RunEvent {
         switch event {
         case .started: return .started(at: self.now)
         case .resumed: return .resumed(at: self.now)
@@ -178,13 +178,13 @@ struct RunSearchState: Sendable {
             return .ended(effect, report, at: self.now)
         case .granted(let index): return self.vote(at: index, .granted)
         case .denied(let index): return self.vote(at: index, .denied)
-        case .told(let index, let isDelivered):
+        case .notified(let index, let isDelivered):
             guard case .notice(let notice) = self.asks.remove(at: index) else {
                 preconditionFailure("only notices are delivered")
             }
             let failure = isDelivered ? nil : "not delivered"
             let deliveries = notice.channels.map { Delivery(channel: $0, failure: failure) }
-            return .told(notice.id, deliveries: deliveries, at: self.now)
+            return .notified(notice.id, deliveries: deliveries, at: self.now)
         case .timer: return self.clock(self.clocks.timers.first)
         case .limit(let index): return self.clock(self.clocks.limits[index])
         case .deadline(let index): return self.clock(self.clocks.deadlines[index].at)
@@ -200,18 +200,18 @@ struct RunSearchState: Sendable {
         return .clockReached(at: self.now)
     }
 
-    private static func answer(_ ask: Ask, _ reports: [ProbeReport], at moment: Instant) -> RunEvent {
+    private static func answer(_ ask: PendingRequest, _ reports: [ProbeReport], at moment: Instant) -> RunEvent {
         switch ask {
-        case .look(let request, _): return .probed(request, reports: reports, at: moment)
+        case .visibility(let request, _): return .probed(request, reports: reports, at: moment)
         case .observe(let request, _): return .observed(request, reports: reports, at: moment)
         case .act, .running, .inquiry, .gate, .notice: preconditionFailure("only looks are answered by reports")
         }
     }
 
-    private static func act(_ ask: Ask) -> Action {
+    private static func act(_ ask: PendingRequest) -> Action {
         switch ask {
         case .act(let act), .running(let act, _), .inquiry(let act, _, _): return act
-        case .look, .observe, .gate, .notice: preconditionFailure("only acts end")
+        case .visibility, .observe, .gate, .notice: preconditionFailure("only acts end")
         }
     }
 
@@ -249,12 +249,12 @@ struct RunSearchState: Sendable {
     private mutating func take(_ effect: RunEffect, _ rules: PropertyRules) {
         switch effect {
         case .observe(let request, let nodes): self.asks.append(.observe(request, nodes))
-        case .probe(let request, let order): self.asks.append(.look(request, order))
+        case .probe(let request, let order): self.asks.append(.visibility(request, order))
         case .act(let act):
             self.asks.append(.act(act))
             self.findings += self.memory.decide(act, self.machine, rules)
         case .inquire(let act):
-            let known = self.fates.first { $0.act.effect == act.effect }?.hasHappened
+            let known = self.trueOutcomes.first { $0.act.effect == act.effect }?.hasHappened
             self.asks.append(.inquiry(act, isStopping: false, hasHappened: known))
         case .stop(let effect):
             for (index, ask) in self.asks.enumerated() {
@@ -268,9 +268,9 @@ struct RunSearchState: Sendable {
         case .openGate(let gate): self.asks.append(.gate(gate))
         case .closeGate(let step):
             self.asks.removeAll { if case .gate(let gate) = $0 { gate.step == step } else { false } }
-        case .tell(let notice):
+        case .notify(let notice):
             self.asks.append(.notice(notice))
-            self.memory.tell(notice, rules)
+            self.memory.notify(notice, rules)
         case .note(let note):
             self.findings += self.memory.take(note, rules)
             if case .targetEnded(let step, let target, .cancelled, _) = note {
@@ -283,10 +283,10 @@ struct RunSearchState: Sendable {
     }
 }
 
-extension RunSearchState.Ask {
+extension RunSearchState.PendingRequest {
     func mix(into fingerprint: inout StateFingerprint) {
         switch self {
-        case .look(_, let order):
+        case .visibility(_, let order):
             fingerprint.mix(1)
             for target in order.targets {
                 fingerprint.mix(target.text)

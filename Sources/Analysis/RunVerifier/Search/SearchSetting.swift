@@ -24,7 +24,7 @@ final class SearchSetting: Sendable {
     let harm: KafkaHarm
     let view: PlanRelevance
     let limited: [Limited]
-    let lateness: DeadlinePolicy
+    let deadlinePolicy: DeadlinePolicy
     /// The node bit mask of each selection, by name.
     private let selections: [String: UInt16]
     /// The states that probe partition replication or may wipe a replica.
@@ -36,24 +36,24 @@ final class SearchSetting: Sendable {
     /// States that start, stop or wipe members.
     private let touchesMembers: Set<StateID>
     /// Whether any property is checked on the true cluster state instead of the run's knowledge.
-    let judgesTruth: Bool
+    let checksTrueState: Bool
     /// The packed fault budget.
     let limits: UInt16
 
-    init(_ binding: RunBinding, _ assumptions: Assumptions, lateness: DeadlinePolicy) {
+    init(_ binding: RunBinding, _ assumptions: Assumptions, deadlinePolicy: DeadlinePolicy) {
         let rules = ClusterModel(binding.inventory, kafka: assumptions.kafka)
         let properties = PropertyRules(binding.plan)
-        var desk = RunSearchState(binding)
-        try? desk.handle(.started, properties)
+        var runState = RunSearchState(binding)
+        try? runState.handle(.started, properties)
         var limited: [Limited] = []
         for (index, property) in binding.plan.properties.enumerated() {
             if case .atMost(let most, let selection) = property {
-                let nodes = desk.machine.nodes(selectedBy: selection).compactMap { rules.index(of: $0) }
+                let nodes = runState.machine.nodes(selectedBy: selection).compactMap { rules.index(of: $0) }
                 limited.append(Limited(property: .own(index), most: most, nodes: nodes))
             }
         }
         let names = binding.plan.selections.map {
-            ($0.name, rules.mask(desk.machine.nodes(selectedBy: $0.name).compactMap { rules.index(of: $0) }))
+            ($0.name, rules.mask(runState.machine.nodes(selectedBy: $0.name).compactMap { rules.index(of: $0) }))
         }
         self.selections = Dictionary(names) { first, _ in first }
         let asksReplication = Self.touching(rules.brokers.map(rules.name), by: [.wipes], binding)
@@ -70,7 +70,7 @@ final class SearchSetting: Sendable {
             by: [.starts, .stops, .restarts, .wipes],
             binding
         )
-        self.lateness = lateness
+        self.deadlinePolicy = deadlinePolicy
         self.binding = binding
         self.assumptions = assumptions
         self.rules = rules
@@ -81,7 +81,7 @@ final class SearchSetting: Sendable {
         self.view = PlanRelevance(of: binding.plan)
         self.limited = limited
         self.limits = assumptions.packed
-        self.judgesTruth = properties.nevers.contains(where: \.isAboutTruth)
+        self.checksTrueState = properties.nevers.contains(where: \.isAboutTruth)
     }
 
     private static func touching(_ nodes: [NodeName], by effects: [EffectClass], _ binding: RunBinding) -> Set<StateID>
@@ -114,8 +114,8 @@ final class SearchSetting: Sendable {
         !self.asksMetadata.isDisjoint(with: live.states)
     }
 
-    func fingerprint(of desk: RunSearchState) -> StateFingerprint {
-        desk.fingerprint(self.view, self.properties)
+    func fingerprint(of runState: RunSearchState) -> StateFingerprint {
+        runState.fingerprint(self.view, self.properties)
     }
 
     /// Returns the relevant part of the cluster state from this position in the plan.
@@ -123,7 +123,7 @@ final class SearchSetting: Sendable {
     /// `nil` stands for an ended run.
     func keeping(_ live: PlanRelevance.Live?) -> RelevanceMask {
         let all = self.rules.mask(self.rules.kinds.indices)
-        guard self.assumptions.isReduced, !self.judgesTruth else {
+        guard self.assumptions.isReduced, !self.checksTrueState else {
             return .everything
         }
         var nodes: UInt16 = 0
@@ -151,7 +151,7 @@ final class SearchSetting: Sendable {
             keeping.bits[index] = isKept ? bits : 0
             if kind == .member, isKept, !isDataRead {
                 keeping.bits[index] &= ~NodeState.diskBits
-                keeping.marks[index] = NodeState.forgottenBit
+                keeping.marks[index] = NodeState.abstractedBit
             }
             keeping.whileOursAreEmpty[index] = kind == .member ? bits : 0
         }

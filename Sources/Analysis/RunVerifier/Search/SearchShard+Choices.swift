@@ -8,8 +8,8 @@ import RunVocabulary
 extension SearchShard {
     mutating func fill(from state: SearchState, _ price: UInt16) {
         self.choices.removeAll(keepingCapacity: true)
-        let place = self.places[Int(state.desk)]
-        let world = self.worlds[state.world]
+        let place = self.places[Int(state.runState)]
+        let clusterState = self.clusterStates[state.clusterState]
         let limits = self.setting.limits
         for index in place.drafts {
             let draft = self.drafts[index]
@@ -17,44 +17,52 @@ extension SearchShard {
             if next != price, !FaultBudget.isCovered(next, limits) {
                 continue
             }
-            if let needs = draft.needs, world[needs.node].isCut != needs.isCut {
+            if let needs = draft.needs, clusterState[needs.node].isCut != needs.isCut {
                 continue
             }
-            var choice = Choice(move: draft.move, price: next, world: state.world, findings: -1, step: .stay)
+            var choice = Choice(
+                move: draft.move,
+                price: next,
+                clusterState: state.clusterState,
+                findings: -1,
+                step: .stay
+            )
             if let completes = draft.completes {
-                let after = self.worlds.complete(
+                let after = self.clusterStates.complete(
                     completes.effect,
                     completes.number,
                     at: completes.node,
-                    in: state.world
+                    in: state.clusterState
                 )
-                choice.world = after.world
+                choice.clusterState = after.clusterState
                 choice.findings = after.findings
             }
             switch draft.kind {
             case .edge(let slot):
                 choice.step = .edge(place.edges + slot)
                 self.choices.append(choice)
-            case .answer(let look):
+            case .answer(let visibility):
                 if case .answer(_, let variant, _) = draft.move, variant > 0,
-                    !self.looks[place.looks + look].isHeard(variant, in: world)
+                    !self.visibilities[place.visibilities + visibility].isHeard(variant, in: clusterState)
                 {
                     continue
                 }
-                choice.step = .answer(look: place.looks + look, lie: nil)
+                choice.step = .answer(visibility: place.visibilities + visibility, lie: nil)
                 self.choices.append(choice)
-            case .lies(let look, let node):
-                self.addLies(choice, look: place.looks + look, about: node, in: state.world)
+            case .lies(let visibility, let node):
+                self.addLies(choice, visibility: place.visibilities + visibility, about: node, in: state.clusterState)
             }
         }
-        let outlook = self.worlds.outlook(of: state.world)
+        let outlook = self.clusterStates.outlook(of: state.clusterState)
         let readNodes = self.setting.rules.seen(by: place.readNodes, whileStarting: outlook.starting)
         let faultsLeft = place.isOver ? 0 : self.setting.assumptions.faults - Int(FaultBudget(packed: price).faults)
         // A change that no step reads now can be postponed, unless it could precede one that is read: the ISR and the list
         // of brokers depend on which of the two comes first.
         let kafka = place.ordersKafka ? self.setting.kafkaNodes : 0
         let ordered = readNodes & kafka == 0 ? readNodes : readNodes | kafka
-        let hasReadProgress = outlook.progress.contains { self.worlds.changes[$0].seenBy & readNodes & kafka != 0 }
+        let hasReadProgress = outlook.progress.contains {
+            self.clusterStates.changes[$0].seenBy & readNodes & kafka != 0
+        }
         let progressNodes = hasReadProgress || faultsLeft > 0 ? ordered : readNodes
         self.addChanges(outlook.progress, seenBy: progressNodes, price, state, place)
         if faultsLeft > 0 {
@@ -63,14 +71,18 @@ extension SearchShard {
         }
     }
 
-    private mutating func addLies(_ truth: Choice, look: Int, about node: Int, in world: UInt32) {
+    private mutating func addLies(_ truth: Choice, visibility: Int, about node: Int, in clusterState: UInt32) {
         guard case .answer(let ask, _, let lie?) = truth.move else {
             return
         }
-        for guise in self.worlds.guises(of: node, in: world) {
+        for appearance in self.clusterStates.appearances(of: node, in: clusterState) {
             var choice = truth
-            choice.move = .answer(ask: ask, variant: 0, lie: Move.FalseReport(target: lie.target, guise: guise.number))
-            choice.step = .answer(look: look, lie: Choice.FalseReport(node: node, seen: guise.seen))
+            choice.move = .answer(
+                ask: ask,
+                variant: 0,
+                lie: Move.FalseReport(target: lie.target, appearance: appearance.number)
+            )
+            choice.step = .answer(visibility: visibility, lie: Choice.FalseReport(node: node, seen: appearance.seen))
             self.choices.append(choice)
         }
     }
@@ -84,19 +96,22 @@ extension SearchShard {
         _ place: Place
     ) {
         for index in range {
-            let change = self.worlds.changes[index]
+            let change = self.clusterStates.changes[index]
             guard change.seenBy & readNodes != 0 else {
                 continue
             }
             // Skip a change that affects nothing relevant.
-            guard change.findings >= 0 || self.worlds.settled(change.world, place.keeping) != state.world else {
+            guard
+                change.findings >= 0
+                    || self.clusterStates.settled(change.clusterState, place.keeping) != state.clusterState
+            else {
                 continue
             }
             self.choices.append(
                 Choice(
                     move: change.move,
                     price: price,
-                    world: change.world,
+                    clusterState: change.clusterState,
                     findings: change.findings,
                     step: .stay
                 )

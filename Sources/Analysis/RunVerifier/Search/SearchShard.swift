@@ -17,7 +17,7 @@ struct SearchShard: Sendable {
         enum Step: Sendable {
             case stay
             case edge(Int)
-            case answer(look: Int, lie: FalseReport?)
+            case answer(visibility: Int, lie: FalseReport?)
         }
 
         struct FalseReport: Sendable {
@@ -28,7 +28,7 @@ struct SearchShard: Sendable {
         var move: Move
         /// The fault budget used after the transition.
         var price: UInt16
-        var world: UInt32
+        var clusterState: UInt32
         var findings: Int32
         var step: Step
     }
@@ -36,7 +36,7 @@ struct SearchShard: Sendable {
     /// The cached data of a run state.
     struct Place: Sendable {
         var drafts: Range<Int>
-        var looks: Int
+        var visibilities: Int
         var edges: Int
         var readNodes: UInt16
         /// Whether a later step can observe the order in which brokers and quorum nodes changed.
@@ -57,11 +57,11 @@ struct SearchShard: Sendable {
     /// This shard's index, out of `partCount`.
     let number: Int
     let partCount: Int
-    private(set) var desks: [RunSearchState] = []
+    private(set) var runStates: [RunSearchState] = []
     private var numbers: [StateFingerprint: UInt32] = [:]
     private(set) var places: ContiguousArray<Place> = []
     private(set) var drafts: ContiguousArray<EnabledTransitions.Draft> = []
-    private(set) var looks: ContiguousArray<EnabledTransitions.Look> = []
+    private(set) var visibilities: ContiguousArray<EnabledTransitions.Visibility> = []
     /// The target of each move: a run state number, with the ``marked`` and ``foreign`` flags.
     private var edges: ContiguousArray<UInt32> = []
     private var answers = AnswerTable()
@@ -72,7 +72,7 @@ struct SearchShard: Sendable {
     private var questions: [EnabledTransitions.Question: UInt32] = [:]
     private var findingsOfEdges: [Int: [Finding]] = [:]
     private var findingsOfAnswers: [StateFingerprint: [Finding]] = [:]
-    var worlds: ClusterStateTable
+    var clusterStates: ClusterStateTable
     var mail: FrontierOutbox
     private(set) var store = StateStore<SearchState>()
     var queue = SearchQueue()
@@ -92,7 +92,7 @@ struct SearchShard: Sendable {
     /// The number of expanded states by total injected faults.
     ///
     /// States that were reached more cheaply before their turn are not counted.
-    private(set) var statesByLuck: [Int] = []
+    private(set) var statesByFaults: [Int] = []
 
     private static let unknown = AnswerTable.unknown
     /// The flag for a move that violates a property.
@@ -105,31 +105,37 @@ struct SearchShard: Sendable {
         self.maker = EventMaker(setting)
         self.number = number
         self.partCount = partCount
-        self.worlds = ClusterStateTable(setting)
+        self.clusterStates = ClusterStateTable(setting)
         self.mail = FrontierOutbox(partCount)
     }
 
     // MARK: Search
 
-    mutating func begin(with desk: RunSearchState, in worlds: [AbstractCluster]) {
-        let first = self.intern(desk)
+    mutating func begin(with runState: RunSearchState, in clusterStates: [AbstractCluster]) {
+        let first = self.intern(runState)
         guard first & Self.foreign == 0 else {
             return
         }
-        for world in worlds {
+        for clusterState in clusterStates {
             let place = self.store.count * self.partCount + self.number
-            let state = self.state(first, self.worlds.number(of: world))
+            let state = self.state(first, self.clusterStates.number(of: clusterState))
             // Each initial failure counts as a step, so that the counterexample with the healthiest initial state is
             // shown.
-            self.add(state, price: 0, parent: place, choice: 0, depth: self.setting.rules.unwell(in: world))
+            self.add(
+                state,
+                price: 0,
+                parent: place,
+                choice: 0,
+                depth: self.setting.rules.unhealthiness(in: clusterState)
+            )
         }
     }
 
     /// The number of states to expand between two memory checks.
-    private static let patience = 4_096
+    private static let timeLimit = 4_096
 
     /// Expands all of this shard's states in one layer.
-    mutating func expand(_ layer: SearchQueue.Layer, while mayGoOn: () -> Bool) {
+    mutating func expand(_ layer: SearchQueue.Layer, while shouldContinue: () -> Bool) {
         guard self.queue.next == layer else {
             return
         }
@@ -140,7 +146,7 @@ struct SearchShard: Sendable {
                 self.ending = .stateLimit
                 return
             }
-            guard position % Self.patience != 0 || mayGoOn() else {
+            guard position % Self.timeLimit != 0 || shouldContinue() else {
                 self.ending = .memoryLimit
                 return
             }
@@ -157,12 +163,12 @@ struct SearchShard: Sendable {
             // The state has since been reached with fewer faults, which covers all of its successors.
             return
         }
-        while self.statesByLuck.count <= layer.luck {
-            self.statesByLuck.append(0)
+        while self.statesByFaults.count <= layer.budget {
+            self.statesByFaults.append(0)
         }
-        self.statesByLuck[layer.luck] += 1
+        self.statesByFaults[layer.budget] += 1
         self.fill(from: state, price)
-        if self.choices.isEmpty, !self.places[Int(state.desk)].isOver {
+        if self.choices.isEmpty, !self.places[Int(state.runState)].isOver {
             let finding = Finding(property: .everyPathEnds, text: "the run is deadlocked")
             self.record([finding], index, 0, price: price, layer)
         }
@@ -172,14 +178,21 @@ struct SearchShard: Sendable {
         let place = index * self.partCount + self.number
         for choice in self.choices.indices {
             let price = self.choices[choice].price
-            let desk = self.follow(self.choices[choice], from: state, index, choice, layer)
-            let world = self.choices[choice].world
-            if desk & Self.foreign != 0 {
-                let stranger = desk & ~Self.foreign
-                self.mail.post(to: stranger, world, self.worlds[world], parent: place, price: price, choice)
+            let runState = self.follow(self.choices[choice], from: state, index, choice, layer)
+            let clusterState = self.choices[choice].clusterState
+            if runState & Self.foreign != 0 {
+                let unexpected = runState & ~Self.foreign
+                self.mail.post(
+                    to: unexpected,
+                    clusterState,
+                    self.clusterStates[clusterState],
+                    parent: place,
+                    price: price,
+                    choice
+                )
             } else {
-                let next = self.state(desk, world)
-                self.store.warm(next)
+                let next = self.state(runState, clusterState)
+                self.store.prefetch(next)
                 self.nexts.append(Next(state: next, price: price, choice: UInt16(choice)))
             }
         }
@@ -189,9 +202,9 @@ struct SearchShard: Sendable {
     }
 
     /// Pairs a run state with the relevant part of a cluster state.
-    private mutating func state(_ desk: UInt32, _ world: UInt32) -> SearchState {
-        let keeping = self.places[Int(desk)].keeping
-        return SearchState(desk: desk, world: self.worlds.settled(world, keeping))
+    private mutating func state(_ runState: UInt32, _ clusterState: UInt32) -> SearchState {
+        let keeping = self.places[Int(runState)].keeping
+        return SearchState(runState: runState, clusterState: self.clusterStates.settled(clusterState, keeping))
     }
 
     private mutating func add(_ state: SearchState, price: UInt16, parent: Int, choice: Int, depth: Int) {
@@ -200,24 +213,24 @@ struct SearchShard: Sendable {
             isReduced ? FaultBudget.isCovered(old, new) : old == new
         }
         if let index {
-            self.queue.add(index, SearchQueue.Layer(luck: FaultBudget.total(price), depth: depth))
+            self.queue.add(index, SearchQueue.Layer(budget: FaultBudget.total(price), depth: depth))
         }
     }
 
     /// Adds the states that another shard has found for this one.
     mutating func receive(_ mail: FrontierBatch, from other: Int, depth: Int) {
-        for (fingerprint, desk) in mail.desks {
-            let number = self.numbers[fingerprint] ?? self.take(desk, fingerprint)
+        for (fingerprint, runState) in mail.runStates {
+            let number = self.numbers[fingerprint] ?? self.take(runState, fingerprint)
             self.mail.know(number, from: other)
         }
-        for world in mail.worlds {
-            self.mail.know(world: self.worlds.number(of: world), from: other)
+        for clusterState in mail.clusterStates {
+            self.mail.know(clusterState: self.clusterStates.number(of: clusterState), from: other)
         }
         for letter in mail.letters {
-            let (desk, world) = self.mail.read(letter, from: other)
+            let (runState, clusterState) = self.mail.read(letter, from: other)
             let parent = Int(letter.parent)
             self.add(
-                self.state(desk, world),
+                self.state(runState, clusterState),
                 price: letter.price,
                 parent: parent,
                 choice: Int(letter.choice),
@@ -233,7 +246,7 @@ struct SearchShard: Sendable {
         price: UInt16,
         _ layer: SearchQueue.Layer
     ) {
-        let weight = SearchQueue.Layer(luck: FaultBudget.total(price), depth: layer.depth)
+        let weight = SearchQueue.Layer(budget: FaultBudget.total(price), depth: layer.depth)
         for finding in findings {
             if let known = self.violations[finding.property], known.weight <= weight {
                 continue
@@ -259,21 +272,21 @@ struct SearchShard: Sendable {
         _ layer: SearchQueue.Layer
     ) -> UInt32 {
         if choice.findings >= 0 {
-            self.record(self.worlds.findings[Int(choice.findings)], index, number, price: choice.price, layer)
+            self.record(self.clusterStates.findings[Int(choice.findings)], index, number, price: choice.price, layer)
         }
         if choice.price & FaultBudget.faultsAndLies == 0, !self.setting.harm.properties.isEmpty {
             let findings = self.setting.harm.findings(
                 of: choice.move,
-                asks: self.desks[Int(state.desk)].asks,
-                in: self.worlds[state.world]
+                asks: self.runStates[Int(state.runState)].asks,
+                in: self.clusterStates[state.clusterState]
             )
             self.record(findings, index, number, price: choice.price, layer)
         }
         switch choice.step {
-        case .stay: return state.desk
+        case .stay: return state.runState
         case .edge(let edge):
-            if self.setting.judgesTruth, case .began(let ask) = choice.move {
-                let findings = self.truthFindings(state.desk, ask, self.worlds[choice.world])
+            if self.setting.checksTrueState, case .began(let ask) = choice.move {
+                let findings = self.truthFindings(state.runState, ask, self.clusterStates[choice.clusterState])
                 self.record(findings, index, number, price: choice.price, layer)
             }
             var step = self.edges[edge]
@@ -285,8 +298,8 @@ struct SearchShard: Sendable {
                 self.record(self.findingsOfEdges[edge] ?? [], index, number, price: choice.price, layer)
             }
             return step & ~Self.marked
-        case .answer(let look, let lie):
-            let key = self.key(of: choice.move, at: state, look, lie)
+        case .answer(let visibility, let lie):
+            let key = self.key(of: choice.move, at: state, visibility, lie)
             var step = self.answers.step(for: key)
             if step == Self.unknown {
                 step = self.walk(choice.move, from: state) { $0.findingsOfAnswers[key] = $1 }
@@ -303,13 +316,13 @@ struct SearchShard: Sendable {
     private mutating func key(
         of move: Move,
         at state: SearchState,
-        _ look: Int,
+        _ visibility: Int,
         _ lie: Choice.FalseReport?
     ) -> StateFingerprint {
         guard case .answer(let ask, let variant, _) = move else {
             preconditionFailure("only looks are answered")
         }
-        let view = self.view(of: self.worlds[state.world], variant, self.looks[look], lie)
+        let view = self.view(of: self.clusterStates[state.clusterState], variant, self.visibilities[visibility], lie)
         var shown = self.shown.step(for: view)
         if shown == Self.unknown {
             // Many cluster states look the same to a run, so compute the digest once per probe and view.
@@ -319,29 +332,29 @@ struct SearchShard: Sendable {
             self.shown.set(shown, for: view)
         }
         var key = StateFingerprint()
-        key.mix(UInt64(state.desk) << 32 | UInt64(ask))
+        key.mix(UInt64(state.runState) << 32 | UInt64(ask))
         key.mix(UInt64(shown))
         return key
     }
 
     /// Returns the part of the cluster state that a probe's answer reveals.
     private func view(
-        of world: AbstractCluster,
+        of clusterState: AbstractCluster,
         _ variant: Int,
-        _ look: EnabledTransitions.Look,
+        _ visibility: EnabledTransitions.Visibility,
         _ lie: Choice.FalseReport?
     ) -> StateFingerprint {
-        var nodes = world.nodes
+        var nodes = clusterState.nodes
         var view = StateFingerprint()
-        view.mix(UInt64(look.question) << 32 | UInt64(variant))
+        view.mix(UInt64(visibility.question) << 32 | UInt64(variant))
         if let lie {
-            if look.isShared {
+            if visibility.isShared {
                 view.mix(UInt64(lie.node + 1) << 16 | UInt64(lie.seen))
             } else {
                 nodes[lie.node] = lie.seen
             }
         }
-        let words = unsafeBitCast(look.seen(of: nodes), to: SIMD4<UInt64>.self)
+        let words = unsafeBitCast(visibility.seen(of: nodes), to: SIMD4<UInt64>.self)
         for word in 0..<4 {
             view.mix(words[word])
         }
@@ -350,11 +363,17 @@ struct SearchShard: Sendable {
 
     /// Returns the digest of the answer's live parts.
     private mutating func digest(of move: Move, at state: SearchState) -> StateFingerprint {
-        let desk = self.desks[Int(state.desk)]
-        guard case .answer(_, let reports) = self.maker.event(for: move, at: desk, self.worlds[state.world]) else {
+        let runState = self.runStates[Int(state.runState)]
+        guard
+            case .answer(_, let reports) = self.maker.event(
+                for: move,
+                at: runState,
+                self.clusterStates[state.clusterState]
+            )
+        else {
             preconditionFailure("only looks are answered")
         }
-        return self.setting.view.digest(of: reports, from: desk.machine.ahead(self.setting.view))
+        return self.setting.view.digest(of: reports, from: runState.machine.ahead(self.setting.view))
     }
 
     /// Runs the machine to compute the move's result.
@@ -363,99 +382,99 @@ struct SearchShard: Sendable {
         from state: SearchState,
         keep: (inout SearchShard, [Finding]) -> Void
     ) -> UInt32 {
-        var desk = self.desks[Int(state.desk)]
-        let event = self.maker.event(for: move, at: desk, self.worlds[state.world])
+        var runState = self.runStates[Int(state.runState)]
+        let event = self.maker.event(for: move, at: runState, self.clusterStates[state.clusterState])
         do {
-            try desk.handle(event, self.setting.properties)
+            try runState.handle(event, self.setting.properties)
         } catch {
             preconditionFailure("the verifier gave the machine an event that cannot be: \(error.message)")
         }
         self.machineSteps += 1
-        self.observe(desk)
-        let number = self.intern(desk)
-        guard !desk.findings.isEmpty else {
+        self.observe(runState)
+        let number = self.intern(runState)
+        guard !runState.findings.isEmpty else {
             return number
         }
-        keep(&self, desk.findings)
+        keep(&self, runState.findings)
         return number | Self.marked
     }
 
-    private func truthFindings(_ desk: UInt32, _ ask: Int, _ world: AbstractCluster) -> [Finding] {
-        guard case .act(let act) = self.desks[Int(desk)].asks[ask] else {
+    private func truthFindings(_ runState: UInt32, _ ask: Int, _ clusterState: AbstractCluster) -> [Finding] {
+        guard case .act(let act) = self.runStates[Int(runState)].asks[ask] else {
             return []
         }
-        let machine = self.desks[Int(desk)].machine
-        return self.setting.properties.truthFindings(act, machine, self.setting.rules, world)
+        let machine = self.runStates[Int(runState)].machine
+        return self.setting.properties.truthFindings(act, machine, self.setting.rules, clusterState)
     }
 
-    private mutating func intern(_ desk: RunSearchState) -> UInt32 {
-        let fingerprint = self.setting.fingerprint(of: desk)
+    private mutating func intern(_ runState: RunSearchState) -> UInt32 {
+        let fingerprint = self.setting.fingerprint(of: runState)
         if let number = self.numbers[fingerprint] {
             return number
         }
         let owner = Int(fingerprint.high >> 32) % self.partCount
         guard owner != self.number else {
-            return self.take(desk, fingerprint)
+            return self.take(runState, fingerprint)
         }
-        var kept = desk
+        var kept = runState
         kept.settle()
         let number = self.mail.introduce(kept, fingerprint, to: owner) | Self.foreign
         self.numbers[fingerprint] = number
         return number
     }
 
-    private mutating func take(_ desk: RunSearchState, _ fingerprint: StateFingerprint) -> UInt32 {
-        let number = UInt32(self.desks.count)
+    private mutating func take(_ runState: RunSearchState, _ fingerprint: StateFingerprint) -> UInt32 {
+        let number = UInt32(self.runStates.count)
         precondition(number < Self.foreign, "a run cannot be in so many states")
         self.numbers[fingerprint] = number
-        var desk = desk
-        desk.settle()
-        for case .look(_, let order) in desk.asks where self.setting.oracle.isCutShort(order) {
+        var runState = runState
+        runState.settle()
+        for case .visibility(_, let order) in runState.asks where self.setting.oracle.isCutShort(order) {
             self.decisions.cutShort.formUnion(
-                desk.machine.stepsUnderWay.suffix(1).map(self.setting.properties.places.step)
+                runState.machine.runningSteps.suffix(1).map(self.setting.properties.places.step)
             )
         }
-        self.decisions.doubted.formUnion(desk.machine.doubts.map(\.step.stepName))
-        let card = EnabledTransitions(of: desk, self.setting)
+        self.decisions.doubted.formUnion(runState.machine.doubts.map(\.step.stepName))
+        let card = EnabledTransitions(of: runState, self.setting)
         let place = Place(
             drafts: self.drafts.count..<self.drafts.count + card.drafts.count,
-            looks: self.looks.count,
+            visibilities: self.visibilities.count,
             edges: self.edges.count,
             readNodes: card.readNodes,
             ordersKafka: card.ordersKafka,
-            keeping: self.worlds.keeping(card.keeps),
+            keeping: self.clusterStates.keeping(card.keeps),
             isOver: card.outcome != nil
         )
-        self.desks.append(desk)
+        self.runStates.append(runState)
         self.places.append(place)
         self.drafts.append(contentsOf: card.drafts)
-        for (var look, question) in zip(card.looks, card.questions) {
-            look.question = self.questions[question] ?? UInt32(self.questions.count)
-            self.questions[question] = look.question
-            self.looks.append(look)
+        for (var visibility, question) in zip(card.visibilities, card.questions) {
+            visibility.question = self.questions[question] ?? UInt32(self.questions.count)
+            self.questions[question] = visibility.question
+            self.visibilities.append(visibility)
         }
         self.edges.append(contentsOf: repeatElement(Self.unknown, count: card.slots))
         return number
     }
 
-    private mutating func observe(_ desk: RunSearchState) {
+    private mutating func observe(_ runState: RunSearchState) {
         let places = self.setting.properties.places
-        for note in desk.notes {
+        for note in runState.notes {
             self.decisions.take(note, places)
             if case .entered(let key, _, _) = note, self.seenSteps.insert(key).inserted {
                 self.reached.insert(places.step(key))
             }
         }
-        for case .act(let act) in desk.asks where self.seenActs.insert(act.step).inserted {
+        for case .act(let act) in runState.asks where self.seenActs.insert(act.step).inserted {
             self.acting.formUnion(places.steps(act.step) + [places.step(act.step)])
             if act.step.isUndo {
                 self.decisions.undone.insert(places.step(act.step))
             }
-            if act.isBesideTheNode(in: self.setting.binding.inventory) {
+            if act.controlsOtherService(in: self.setting.binding.inventory) {
                 self.decisions.otherServices.formUnion(act.services(in: self.setting.binding.inventory).map(\.name))
             }
         }
-        if let outcome = desk.outcome {
+        if let outcome = runState.outcome {
             self.outcomes.insert(outcome)
         }
     }

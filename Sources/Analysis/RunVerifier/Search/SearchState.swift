@@ -3,19 +3,19 @@
 
 /// One search state in eight bytes: a run state number and a cluster state number.
 struct SearchState: StateKey {
-    let desk: UInt32
-    let world: UInt32
+    let runState: UInt32
+    let clusterState: UInt32
 
     var spread: UInt64 {
-        spreadBits((UInt64(self.desk) << 32 | UInt64(self.world)) &+ 0x9e37_79b9_7f4a_7c15)
+        spreadBits((UInt64(self.runState) << 32 | UInt64(self.clusterState)) &+ 0x9e37_79b9_7f4a_7c15)
     }
 
     static var blank: Self {
-        Self(desk: 0, world: 0)
+        Self(runState: 0, clusterState: 0)
     }
 
     static func == (left: Self, right: Self) -> Bool {
-        left.desk == right.desk && left.world == right.world
+        left.runState == right.runState && left.clusterState == right.clusterState
     }
 
     func hash(into hasher: inout Hasher) {
@@ -27,11 +27,11 @@ struct SearchState: StateKey {
 struct SearchQueue: Sendable {
     /// All states with the same number of faults and steps.
     struct Layer: Comparable, Hashable, Sendable {
-        var luck: Int
+        var budget: Int
         var depth: Int
 
         static func < (left: Self, right: Self) -> Bool {
-            (left.luck, left.depth) < (right.luck, right.depth)
+            (left.budget, left.depth) < (right.budget, right.depth)
         }
     }
 
@@ -40,18 +40,18 @@ struct SearchQueue: Sendable {
     private(set) var next: Layer?
 
     mutating func add(_ index: Int, _ layer: Layer) {
-        while self.layers.count <= layer.luck {
+        while self.layers.count <= layer.budget {
             self.layers.append([])
         }
-        while self.layers[layer.luck].count <= layer.depth {
-            self.layers[layer.luck].append([])
+        while self.layers[layer.budget].count <= layer.depth {
+            self.layers[layer.budget].append([])
         }
-        self.layers[layer.luck][layer.depth].append(UInt32(index))
+        self.layers[layer.budget][layer.depth].append(UInt32(index))
         self.next = min(self.next ?? layer, layer)
     }
 
     func waiting(at layer: Layer) -> Int {
-        self.next == layer ? self.layers[layer.luck][layer.depth].count : 0
+        self.next == layer ? self.layers[layer.budget][layer.depth].count : 0
     }
 
     /// The states of the next layer, in the order in which they were added.
@@ -59,17 +59,18 @@ struct SearchQueue: Sendable {
         guard let layer = self.next else {
             return []
         }
-        let states = self.layers[layer.luck][layer.depth]
-        self.layers[layer.luck][layer.depth] = []
+        let states = self.layers[layer.budget][layer.depth]
+        self.layers[layer.budget][layer.depth] = []
         self.next = self.firstLayer(from: layer)
         return states
     }
 
     private func firstLayer(from layer: Layer) -> Layer? {
-        for luck in layer.luck..<self.layers.count {
-            let from = luck == layer.luck ? layer.depth : 0
-            if let depth = self.layers[luck].indices.dropFirst(from).first(where: { !self.layers[luck][$0].isEmpty }) {
-                return Layer(luck: luck, depth: depth)
+        for budget in layer.budget..<self.layers.count {
+            let from = budget == layer.budget ? layer.depth : 0
+            if let depth = self.layers[budget].indices.dropFirst(from).first(where: { !self.layers[budget][$0].isEmpty }
+            ) {
+                return Layer(budget: budget, depth: depth)
             }
         }
         return nil

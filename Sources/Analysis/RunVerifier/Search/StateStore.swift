@@ -115,7 +115,7 @@ public struct StateStore<Key: StateKey>: Sendable {
     /// Prefetches a key's slot before it is added.
     ///
     /// Prefetches are independent and overlap, whereas insertions do not.
-    @inlinable public mutating func warm(_ key: Key) {
+    @inlinable public mutating func prefetch(_ key: Key) {
         self.warmth ^= self.table[Int(truncatingIfNeeded: key.spread) & self.mask].price
     }
 

@@ -42,7 +42,7 @@ extension TestCase {
         for seed in self.seeds {
             let (result, found) = Simulation.run(plan, in: self.scenario, seed: seed)
             if diagnostics.isEmpty {
-                diagnostics = found.filter { !$0.isForCaseToJudge }
+                diagnostics = found.filter { !$0.isDecidedByExpectations }
             }
             guard let result else {
                 return (nil, diagnostics)
@@ -74,7 +74,7 @@ extension TestCase {
 
 extension Diagnostic {
     /// Whether this simulation problem may be the subject of a test case, so that the case's expectations decide.
-    var isForCaseToJudge: Bool {
+    var isDecidedByExpectations: Bool {
         switch self.code.number {
         // The run does not end, its trigger does not fire, or a selection is empty.
         case 610, 612, 616: true
@@ -105,7 +105,7 @@ struct ExpectationChecker {
             if case .sent = $0 { true } else { false }
         }
         self.judge(expectation.notices, "notices", "notice", &comparison) {
-            if case .told = $0 { true } else { false }
+            if case .notified = $0 { true } else { false }
         }
         self.rows = comparison.rows(expectation)
     }
@@ -167,7 +167,7 @@ struct ExpectationChecker {
     private mutating func judgeHarm() {
         let isExpected = self.expectation.harm?.value ?? false
         if let harm = self.result.harms.first, !isExpected {
-            self.fail("the run caused harm at T+\(harm.at.sinceBeginning): \(harm.text)", at: self.span)
+            self.fail("the run caused harm at T+\(harm.at.sinceScenarioStart): \(harm.text)", at: self.span)
         }
         if isExpected, self.result.harms.isEmpty, let span = self.expectation.harm?.span {
             self.fail("expected harm, but the run caused none", at: span)
@@ -212,7 +212,7 @@ struct ExpectationChecker {
             }
             comparison.refuse(index)
             self.fail(
-                "avoids: \(self.text(at: index)) was entered at T+\(self.result.moments[index].at.sinceBeginning)",
+                "avoids: \(self.text(at: index)) was entered at T+\(self.result.moments[index].at.sinceScenarioStart)",
                 at: avoided.span
             )
         }
@@ -258,7 +258,7 @@ extension SimulationResult.Ending {
 
 extension Instant {
     /// The time since the start of the scenario.
-    var sinceBeginning: String {
+    var sinceScenarioStart: String {
         self.elapsed(since: Instant(milliseconds: 0)).description
     }
 }

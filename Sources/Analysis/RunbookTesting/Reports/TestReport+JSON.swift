@@ -81,7 +81,7 @@ extension Coverage {
             JSONMember("walked", .int(Int64(self.walked.count))),
             JSONMember(
                 "cannot_be_walked",
-                .array(self.excused.map { self.json(of: $0.transition, [JSONMember("because", .string($0.because))]) })
+                .array(self.exempted.map { self.json(of: $0.transition, [JSONMember("because", .string($0.because))]) })
             ),
             JSONMember("never_walked", .array(self.neverWalked.map { self.json(of: $0, []) })),
         ])

@@ -49,10 +49,10 @@ extension TestReport {
 extension Coverage {
     fileprivate var lines: [String] {
         let never = self.neverWalked
-        let excused = self.excused
+        let exempted = self.exempted
         let counts = [
             "transition coverage: \(self.walked.count) of \(self.transitions.count)",
-            excused.isEmpty ? nil : "\(excused.count) excluded", never.isEmpty ? nil : "not covered:",
+            exempted.isEmpty ? nil : "\(exempted.count) excluded", never.isEmpty ? nil : "not covered:",
         ]
         let head = "\(self.plan.source): \(counts.compactMap { $0 }.joined(separator: ", "))"
         return [head]
@@ -93,7 +93,7 @@ extension [ComparisonRow] {
     /// A two-column table with the differences marked.
     var table: [String] {
         let shown = self.prefix(Self.longest)
-        let moments = shown.map { $0.at.map { "T+\($0.sinceBeginning)" } ?? "" }
+        let moments = shown.map { $0.at.map { "T+\($0.sinceScenarioStart)" } ?? "" }
         let left = shown.map { $0.expected.shortened(to: Self.widestExpectation) }
         let width = (left + ["expected"]).map(\.count).max() ?? 0
         let momentWidth = moments.map(\.count).max() ?? 0

@@ -73,8 +73,8 @@ package struct TestReport: Hashable, Sendable {
                 reports.append(report)
             }
         }
-        for excuse in file.excuses {
-            coverage.add(excuse)
+        for exemption in file.exemptions {
+            coverage.add(exemption)
         }
         let errors = diagnostics.filter { $0.severity == .error }
         self.files.append(FileReport(path: path, runbook: plan.source, cases: reports, mistakes: errors))

@@ -21,7 +21,7 @@ extension CELChecker {
             guard let type = overload.result(for: all) else {
                 continue
             }
-            result = result.map { $0 == type ? type : all.contains(where: \.isSpoiled) ? .error : .dyn } ?? type
+            result = result.map { $0 == type ? type : all.contains(where: \.containsError) ? .error : .dyn } ?? type
         }
         if let result {
             return result
@@ -48,7 +48,7 @@ extension CELChecker {
                     "unknown function '\(prefix)\(call.name)'",
                     at: receiver.range.lowerBound..<call.nameRange.upperBound,
                     help: "available: \(siblings.prefix(4).map { "'\($0)'" }.joined(separator: ", "))",
-                    slip: Suggestion.slip(for: prefix + call.name, among: siblings)
+                    typo: Suggestion.typo(for: prefix + call.name, among: siblings)
                 )
             }
         }
@@ -91,7 +91,7 @@ extension CELChecker {
             .unknownFunction,
             "unknown function '\(call.name)'",
             at: call.nameRange,
-            slip: Suggestion.slip(for: call.name, among: names + self.environment.functions.map(\.name).sorted())
+            typo: Suggestion.typo(for: call.name, among: names + self.environment.functions.map(\.name).sorted())
         )
     }
 

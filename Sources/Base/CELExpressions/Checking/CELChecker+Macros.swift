@@ -16,22 +16,22 @@ extension CELChecker {
             _ = self.require(.bool, of: predicate, for: "'\(macro.name.rawValue)'")
         }
         let body = macro.body.map { self.type(of: $0) } ?? .dyn
-        let isSpoiled = parts.first == .error
+        let containsError = parts.first == .error
         switch macro.name {
         case .all, .exists, .existsOne, .existsOneOfTwo:
             return .bool
         case .filter:
-            return isSpoiled ? .error : .list(parts.first)
+            return containsError ? .error : .list(parts.first)
         case .map, .transformList:
-            return isSpoiled ? .error : .list(body)
+            return containsError ? .error : .list(body)
         case .transformMap:
-            return isSpoiled ? .error : .map(parts.first == .unresolved ? .dyn : parts.first, body)
+            return containsError ? .error : .map(parts.first == .unresolved ? .dyn : parts.first, body)
         case .transformMapEntry:
-            return isSpoiled ? .error : self.typeOfEntries(body, of: macro)
+            return containsError ? .error : self.typeOfEntries(body, of: macro)
         case .optMap:
-            return isSpoiled ? .error : Self.optional(body)
+            return containsError ? .error : Self.optional(body)
         case .optFlatMap:
-            return isSpoiled ? .error : self.requireOptional(body, of: macro)
+            return containsError ? .error : self.requireOptional(body, of: macro)
         case .sortBy:
             if let key = macro.body, !body.isOrdered {
                 self.report(
@@ -41,7 +41,7 @@ extension CELChecker {
                     help: "sort by a number, a string, a duration or a timestamp"
                 )
             }
-            return isSpoiled ? .error : .list(parts.first)
+            return containsError ? .error : .list(parts.first)
         }
     }
 

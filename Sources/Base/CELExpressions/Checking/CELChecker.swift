@@ -101,9 +101,9 @@ struct CELChecker {
         _ message: String,
         at range: Range<Int>,
         help: String? = nil,
-        slip: CELProblem.Typo? = nil
+        typo: CELProblem.Typo? = nil
     ) -> CELType {
-        self.problems.append(CELProblem(kind, message, at: range, help: help, slip: slip))
+        self.problems.append(CELProblem(kind, message, at: range, help: help, typo: typo))
         return .error
     }
 
@@ -159,7 +159,7 @@ struct CELChecker {
     // MARK: Names and fields
 
     /// The maximum number of known names to list in the message for an unknown name.
-    private static let namedNames = 12
+    private static let maxListedNames = 12
 
     private mutating func type(ofGlobal name: String, at range: Range<Int>) -> CELType {
         if let type = self.environment.variables[name] {
@@ -170,7 +170,8 @@ struct CELChecker {
         }
         let names = self.environment.variables.keys.sorted() + self.locals
         let isFunction = !CELStandardFunction.overloads(named: name).isEmpty || self.hasHostFunction(name)
-        let known = names.prefix(Self.namedNames).joined(separator: ", ") + (names.count > Self.namedNames ? ", …" : "")
+        let known =
+            names.prefix(Self.maxListedNames).joined(separator: ", ") + (names.count > Self.maxListedNames ? ", …" : "")
         let fields = self.fields(named: name)
         return self.report(
             .unknownName,
@@ -181,10 +182,10 @@ struct CELChecker {
                 : fields.count > 1
                     ? "did you mean \(fields.map { "'\($0)'" }.joined(separator: " or "))?"
                     : names.isEmpty ? nil : "available names: \(known)",
-            slip: isFunction || fields.count > 1
+            typo: isFunction || fields.count > 1
                 ? nil
                 : fields.first.map { CELProblem.Typo(written: name, meant: $0) }
-                    ?? Suggestion.slip(for: name, among: names + ["true", "false", "null"])
+                    ?? Suggestion.typo(for: name, among: names + ["true", "false", "null"])
         )
     }
 
@@ -239,7 +240,7 @@ struct CELChecker {
                 "'\(record.name)' has no field '\(selection.field)'",
                 at: selection.fieldRange,
                 help: Self.list(record),
-                slip: Suggestion.slip(for: selection.field, among: record.fields.map(\.name))
+                typo: Suggestion.typo(for: selection.field, among: record.fields.map(\.name))
             )
         case .map(let key, let value):
             if key.fits(.string) {

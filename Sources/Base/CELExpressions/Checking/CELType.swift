@@ -101,12 +101,12 @@ extension CELType {
     }
 
     /// Whether a part of it already has a problem.
-    var isSpoiled: Bool {
+    var containsError: Bool {
         switch self {
         case .error: true
-        case .list(let element): element.isSpoiled
-        case .map(let key, let value): key.isSpoiled || value.isSpoiled
-        case .optional(let value): value.isSpoiled
+        case .list(let element): element.containsError
+        case .map(let key, let value): key.containsError || value.containsError
+        case .optional(let value): value.containsError
         default: false
         }
     }

@@ -4,14 +4,14 @@
 /// Suggests corrections for misspelled names.
 enum Suggestion {
     /// Longer names are not compared, because a suggestion for them is unlikely to be needed.
-    private static let longestName = 64
+    private static let maxNameLength = 64
 
     /// The candidate closest to `name`, or `nil` if none is close.
     ///
     /// Ties go to the name that sorts first, so the answer does not depend on the order of candidates.
     static func closest(to name: String, among candidates: some Sequence<String>) -> String? {
         let target = Array(name.utf8)
-        guard !target.isEmpty, target.count <= self.longestName else {
+        guard !target.isEmpty, target.count <= self.maxNameLength else {
             return nil
         }
         let allowed = target.count <= 2 ? 0 : target.count <= 5 ? 1 : target.count <= 9 ? 2 : 3
@@ -19,7 +19,7 @@ enum Suggestion {
         var best: (distance: Int, name: String)?
         for candidate in candidates where candidate != name {
             let other = Array(candidate.utf8)
-            guard other.count <= self.longestName else {
+            guard other.count <= self.maxNameLength else {
                 continue
             }
             let distance: Int
@@ -52,14 +52,14 @@ enum Suggestion {
     }
 
     /// Returns the likely correction for a typo or for a name from another language.
-    static func slip(for name: String, among candidates: some Sequence<String>) -> CELProblem.Typo? {
+    static func typo(for name: String, among candidates: some Sequence<String>) -> CELProblem.Typo? {
         let meant = self.synonyms[name].flatMap { candidates.contains($0) ? $0 : nil }
         return (meant ?? self.closest(to: name, among: candidates)).map { CELProblem.Typo(written: name, meant: $0) }
     }
 
     /// Returns the help text `did you mean 'x'?`, if there is a suggestion.
     static func help(for name: String, among candidates: some Sequence<String>) -> String? {
-        self.slip(for: name, among: candidates)?.help
+        self.typo(for: name, among: candidates)?.help
     }
 
     /// Lowercases a name and removes `_`, so that `startswith`, `starts_with` and `startsWith` match.

@@ -26,7 +26,7 @@ extension CELStandardFunction {
         private var result = String.UnicodeScalarView()
 
         /// More digits than any double has.
-        private static let highestPrecision = 100
+        private static let maxPrecision = 100
 
         init(_ template: String, _ values: [CELValue]) {
             self.rest = Array(template.unicodeScalars)[...]
@@ -74,13 +74,13 @@ extension CELStandardFunction {
             self.rest.removeFirst()
             var value = 0
             var count = 0
-            while let scalar = self.rest.first, ("0"..."9").contains(scalar), value <= Self.highestPrecision {
+            while let scalar = self.rest.first, ("0"..."9").contains(scalar), value <= Self.maxPrecision {
                 value = value * 10 + Int(scalar.value - 48)
                 count += 1
                 self.rest.removeFirst()
             }
-            guard count > 0, value <= Self.highestPrecision else {
-                throw Self.wrong("the precision is no number up to \(Self.highestPrecision)")
+            guard count > 0, value <= Self.maxPrecision else {
+                throw Self.wrong("the precision is no number up to \(Self.maxPrecision)")
             }
             return value
         }

@@ -58,12 +58,12 @@ struct CELLexer {
         _ message: String,
         at range: Range<Int>,
         help: String? = nil,
-        slip: CELProblem.Typo? = nil
+        typo: CELProblem.Typo? = nil
     ) {
         guard self.problems.count < CELLimits.problems else {
             return
         }
-        self.problems.append(CELProblem(.syntax, message, at: range, help: help, slip: slip))
+        self.problems.append(CELProblem(.syntax, message, at: range, help: help, typo: typo))
     }
 
     private mutating func readToken(startingWith byte: UInt8) {
@@ -218,8 +218,8 @@ struct CELLexer {
             self.position += 1
         }
         let word = CELValue.quoted(String(self.text(start..<self.position).prefix(12))).dropFirst().dropLast()
-        let slip = meant.map { CELProblem.Typo(written: String(word), meant: $0) }
-        self.report("unexpected '\(word)'", at: start..<self.position, help: help, slip: slip)
+        let typo = meant.map { CELProblem.Typo(written: String(word), meant: $0) }
+        self.report("unexpected '\(word)'", at: start..<self.position, help: help, typo: typo)
         self.append(.invalid, from: start)
     }
 }

@@ -243,7 +243,7 @@ extension CELParser {
             )
             return self.invalid(at: token.range)
         case "not" where self.isAtOperand:
-            self.report("unexpected 'not'", at: token.range, slip: CELProblem.Typo(written: name, meant: "!"))
+            self.report("unexpected 'not'", at: token.range, typo: CELProblem.Typo(written: name, meant: "!"))
             return self.parseMember()
         default: break
         }

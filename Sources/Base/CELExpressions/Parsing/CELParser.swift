@@ -53,13 +53,13 @@ struct CELParser {
             let sorted = self.problems.enumerated().sorted {
                 ($0.element.range.lowerBound, $0.offset) < ($1.element.range.lowerBound, $1.offset)
             }
-            return (nil, self.withoutEchoes(sorted.map(\.element)))
+            return (nil, self.withoutFollowUps(sorted.map(\.element)))
         }
         return (root, [])
     }
 
     /// Merges the repeated problems from a run of unexpected tokens into one.
-    private func withoutEchoes(_ problems: [CELProblem]) -> [CELProblem] {
+    private func withoutFollowUps(_ problems: [CELProblem]) -> [CELProblem] {
         var kept: [CELProblem] = []
         var last: CELProblem?
         for problem in problems {
@@ -118,7 +118,7 @@ struct CELParser {
         _ message: String,
         at range: Range<Int>,
         help: String? = nil,
-        slip: CELProblem.Typo? = nil,
+        typo: CELProblem.Typo? = nil,
         _ kind: CELProblem.Kind = .syntax
     ) {
         guard self.problems.count < CELLimits.problems else {
@@ -128,7 +128,7 @@ struct CELParser {
         guard !self.problems.contains(where: { $0.range == range || $0.kind == .limit }) else {
             return
         }
-        self.problems.append(CELProblem(kind, message, at: range, help: help, slip: slip))
+        self.problems.append(CELProblem(kind, message, at: range, help: help, typo: typo))
     }
 
     /// Whether a problem was already reported in `range`, so that further ones would be follow-up errors.
@@ -155,8 +155,8 @@ struct CELParser {
         guard token.kind != .invalid else {
             return
         }
-        let slip = Self.symbol(for: token)
-        self.report("\(needed) is missing before \(self.name(of: token))", at: token.range, help: help, slip: slip)
+        let typo = Self.symbol(for: token)
+        self.report("\(needed) is missing before \(self.name(of: token))", at: token.range, help: help, typo: typo)
     }
 
     private mutating func expectEnd() {
@@ -164,7 +164,7 @@ struct CELParser {
         if token.isEnd || token.kind == .invalid {
             return
         }
-        self.report("unexpected \(self.name(of: token))", at: token.range, slip: Self.symbol(for: token))
+        self.report("unexpected \(self.name(of: token))", at: token.range, typo: Self.symbol(for: token))
     }
 
     /// Suggests the symbol for an operator that other languages write as a word.
@@ -194,7 +194,7 @@ struct CELParser {
                 "unexpected \(self.name(of: token))",
                 at: token.range,
                 help: "the '\(self.text(opening.range))' before it needs a '\(closing.rawValue)'",
-                slip: Self.symbol(for: token)
+                typo: Self.symbol(for: token)
             )
         }
         self.recover(to: closing)

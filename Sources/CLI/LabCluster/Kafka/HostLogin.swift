@@ -12,7 +12,7 @@ enum HostLogin {
         #!/bin/sh
         # Starts every login in its host's directory, with the lab's commands first in PATH.
         cd "\(layout.hosts)/$SELFHEAL_LAB_HOST" || exit 255
-        export PATH="\(layout.serviceFolder):$PATH"
+        export PATH="\(layout.serviceDirectory):$PATH"
         [ ! -f \(Shell.quote(layout.kafkaEnvironment)) ] || . \(Shell.quote(layout.kafkaEnvironment))
         [ -n "${SSH_ORIGINAL_COMMAND+set}" ] || exec "$SHELL"
         exec "$SHELL" -c "$SSH_ORIGINAL_COMMAND"

@@ -24,12 +24,12 @@ struct KafkaConfiguration: Sendable {
             try Files.write(self.layout.commandConfiguration, Self.saslClient)
         }
         for host in self.record.brokers + self.record.dedicatedControllers {
-            let folder = self.layout.host(host.name)
+            let directory = self.layout.host(host.name)
             let isBroker = self.record.brokers.contains(host)
-            try Files.write(folder.kafkaConfiguration, self.server(host, isBroker: isBroker))
+            try Files.write(directory.kafkaConfiguration, self.server(host, isBroker: isBroker))
             try Files.write(
-                folder.daemon(isBroker ? .kafka : .kafkaController),
-                self.daemon("The Kafka server \(host.name)", ["server-start", folder.kafkaConfiguration])
+                directory.daemon(isBroker ? .kafka : .kafkaController),
+                self.daemon("The Kafka server \(host.name)", ["server-start", directory.kafkaConfiguration])
             )
         }
         if let client = self.record.client {
@@ -80,7 +80,7 @@ struct KafkaConfiguration: Sendable {
     ///
     /// Only retention is checked more often.
     func server(_ host: LabRecord.Host, isBroker: Bool) -> String {
-        let folder = self.layout.host(host.name)
+        let directory = self.layout.host(host.name)
         let ports = self.record.ports
         let isController = self.record.controllers.contains(host)
         var clientListeners = isBroker ? ["PLAINTEXT://\(host.address):\(ports.broker)"] : []
@@ -99,10 +99,10 @@ struct KafkaConfiguration: Sendable {
                 "node.id=\(host.number)", "process.roles=\(roles.joined(separator: ","))",
                 "controller.quorum.voters=\(voters.joined(separator: ","))", "controller.listener.names=CONTROLLER",
                 "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-                "metadata.log.dir=\(folder.metadata)",
+                "metadata.log.dir=\(directory.metadata)",
             ]
         }
-        let directories = isBroker ? self.setup.logPaths.map { "\(folder.folder)/\($0)" } : [folder.metadata]
+        let directories = isBroker ? self.setup.logPaths.map { "\(directory.directory)/\($0)" } : [directory.metadata]
         lines += [
             "log.dirs=\(directories.joined(separator: ","))", "min.insync.replicas=\(self.setup.minISR)",
             "default.replication.factor=\(KafkaSetup.replicas)", "num.network.threads=2",
@@ -145,20 +145,23 @@ struct KafkaConfiguration: Sendable {
 
     // MARK: Clients
 
-    private func writeClients(in folder: HostLayout) throws(LabError) {
+    private func writeClients(in directory: HostLayout) throws(LabError) {
         let common = [
             "--bootstrap-server", self.record.bootstrap(self.record.ports.broker), "--topic", KafkaSetup.topic,
         ]
-        let settings = "\(folder.etc)/producer.properties"
+        let settings = "\(directory.etc)/producer.properties"
         // Short timeouts, so that a pause in the writes is the cluster's and not the producer's own backlog.
         try Files.write(settings, "request.timeout.ms=5000\ndelivery.timeout.ms=6000\nlinger.ms=100\n")
         // The keys spread the records over all partitions.
         let producer = ["--acks", "-1", "--throughput", "50", "--repeating-keys", "60", "--producer.config", settings]
         try Files.write(
-            folder.daemon(.producer),
+            directory.daemon(.producer),
             self.daemon("The producer", ["verifiable-producer"] + common + producer)
         )
         let consumer = ["--group", KafkaSetup.group, "--from-beginning"]
-        try Files.write(folder.daemon(.consumer), self.daemon("The consumer", ["console-consumer"] + common + consumer))
+        try Files.write(
+            directory.daemon(.consumer),
+            self.daemon("The consumer", ["console-consumer"] + common + consumer)
+        )
     }
 }

@@ -19,26 +19,26 @@ struct StandInConfiguration: Sendable {
             try Files.write(self.layout.host(host.name).daemon(isBroker ? .kafka : .kafkaController), daemon)
         }
         if self.record.kafka != nil {
-            try Files.write("\(self.layout.serviceFolder)/kafka-topics.sh", Self.topicsScript, mode: 0o700)
-            try Files.write("\(self.layout.serviceFolder)/kafka-configs.sh", self.configsScript, mode: 0o700)
+            try Files.write("\(self.layout.serviceDirectory)/kafka-topics.sh", Self.topicsScript, mode: 0o700)
+            try Files.write("\(self.layout.serviceDirectory)/kafka-configs.sh", self.configsScript, mode: 0o700)
         }
     }
 
     private func arguments(for host: LabRecord.Host, isBroker: Bool) -> [String] {
         let ports = self.record.ports
-        let folder = self.layout.host(host.name)
+        let directory = self.layout.host(host.name)
         var arguments = [
             "--listen", "\(host.address):\(isBroker ? ports.broker : ports.controller)", "--id", "\(host.number)",
-            "--cluster=\(self.record.clusterID)", "--hall", self.layout.brokerHall, "--min-isr",
+            "--cluster=\(self.record.clusterID)", "--hall", self.layout.brokerRegistry, "--min-isr",
             "\(self.record.setup.minISR)",
         ]
         arguments += self.record.brokers.flatMap { ["--broker", "\($0.number)=\($0.address):\(ports.broker)"] }
         arguments += self.record.controllers.flatMap { ["--voter", "\($0.number)=\($0.address):\(ports.controller)"] }
         arguments += self.record.members.flatMap { ["--zookeeper", "\($0.address):\(ports.client)"] }
         if isBroker, let setup = self.record.kafka {
-            arguments += setup.logPaths.flatMap { ["--log-dir", "\(folder.folder)/\($0)"] }
+            arguments += setup.logPaths.flatMap { ["--log-dir", "\(directory.directory)/\($0)"] }
         }
-        return arguments + (self.record.controllers.contains(host) ? ["--metadata-dir", folder.metadata] : [])
+        return arguments + (self.record.controllers.contains(host) ? ["--metadata-dir", directory.metadata] : [])
     }
 
     private static let topicsScript = #"""
@@ -66,7 +66,7 @@ struct StandInConfiguration: Sendable {
             shift
         done
         case $topic in orders | payments) ;; *) echo "there is no topic '$topic'" >&2; exit 1 ;; esac
-        file=\#(Shell.quote(self.layout.brokerHall))/$topic.retention
+        file=\#(Shell.quote(self.layout.brokerRegistry))/$topic.retention
         case $action in
             describe) [ ! -f "$file" ] || echo "  retention.ms=$(cat "$file") sensitive=false" ;;
             retention.ms=*) echo "${action#*=}" >"$file" ;;

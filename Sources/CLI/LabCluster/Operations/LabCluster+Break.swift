@@ -7,7 +7,7 @@ internal import ProbeZooKeeper
 
 extension LabCluster {
     /// The time allowed for a process to exit after a kill, or to freeze after a stop signal.
-    static let signalPatience: Duration = .seconds(30)
+    static let signalTimeout: Duration = .seconds(30)
 
     /// Injects one fault and records it with the timestamp `moment`.
     ///
@@ -46,7 +46,7 @@ extension LabCluster {
         case .disk:
             acts = try await self.kill(victims)
             for victim in victims {
-                acts.append(try self.disk(of: victim).spoilSnapshots())
+                acts.append(try self.disk(of: victim).corruptSnapshots())
             }
         case .tornLog:
             acts = try await self.kill(victims)
@@ -133,7 +133,7 @@ extension LabCluster {
             }
             return try await Blocking.run { () throws(LabError) in
                 process.send(SIGKILL)
-                guard process.waitUntilGone(until: .now + Self.signalPatience) else {
+                guard process.waitUntilGone(until: .now + Self.signalTimeout) else {
                     throw LabError(.leftovers, "\(host.name) (pid \(process.pid)) could not be killed")
                 }
                 return "killed \(host.name) (pid \(process.pid))"
@@ -149,7 +149,7 @@ extension LabCluster {
             }
             return try await Blocking.run { () throws(LabError) in
                 process.send(SIGSTOP)
-                guard process.waitUntilFrozen(until: .now + Self.signalPatience) else {
+                guard process.waitUntilFrozen(until: .now + Self.signalTimeout) else {
                     throw LabError(.timedOut, "\(host.name) (pid \(process.pid)) could not be frozen")
                 }
                 return "froze \(host.name) (pid \(process.pid))"
@@ -166,11 +166,11 @@ extension LabCluster {
     }
 
     func disk(of host: LabRecord.Host) -> MemberDisk {
-        let folder = self.layout.host(host.name)
+        let directory = self.layout.host(host.name)
         return MemberDisk(
             name: host.name,
-            dataFolder: folder.data,
-            logFolder: self.record.separatesLogs ? folder.separateLogs : folder.data
+            dataDir: directory.data,
+            logDir: self.record.separatesLogs ? directory.separateLogs : directory.data
         )
     }
 }

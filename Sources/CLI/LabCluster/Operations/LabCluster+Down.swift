@@ -9,7 +9,7 @@ extension LabCluster {
     /// The time allowed for a killed process to exit.
     ///
     /// A large process on a busy machine can take a while.
-    static let killPatience: Duration = .seconds(10)
+    static let killTimeout: Duration = .seconds(10)
     /// The number of kill rounds, because a process can fork between listing and signalling.
     static let downRounds = 5
 
@@ -18,11 +18,11 @@ extension LabCluster {
     /// It is idempotent. A directory that is not a lab is left alone.
     @discardableResult
     package static func down(
-        folder: String = LabOptions.defaultFolder,
+        directory: String = LabOptions.defaultDirectory,
         progress: @escaping @Sendable (String) -> Void = { _ in }
     ) async throws(LabError) -> Bool {
-        let layout = Layout(folder: folder)
-        guard Files.exists(folder) else {
+        let layout = Layout(directory: directory)
+        guard Files.exists(directory) else {
             return false
         }
         try layout.requireMarker()
@@ -32,9 +32,9 @@ extension LabCluster {
         progress("stopped \(ended) processes")
         try await LogDisks.unmountAll(of: layout)
         try await Blocking.run { () throws(LabError) in
-            try Self.removeFolder(layout)
+            try Self.removeDirectory(layout)
         }
-        progress("removed \(folder)")
+        progress("removed \(directory)")
         return true
     }
 
@@ -50,7 +50,7 @@ extension LabCluster {
             guard !processes.contains(where: { ancestry.contains($0.identity.pid) }) else {
                 throw LabError(
                     .insideLab,
-                    "this command is running on a host of the lab in '\(layout.folder)' and would stop "
+                    "this command is running on a host of the lab in '\(layout.directory)' and would stop "
                         + "itself; run it outside the lab"
                 )
             }
@@ -74,7 +74,7 @@ extension LabCluster {
             for identity in identities {
                 identity.send(SIGKILL)
             }
-            let end = ContinuousClock.now + Self.killPatience
+            let end = ContinuousClock.now + Self.killTimeout
             for identity in identities {
                 _ = identity.waitUntilGone(until: end)
             }
@@ -85,7 +85,7 @@ extension LabCluster {
         guard left.isEmpty else {
             throw LabError(
                 .leftovers,
-                "the processes \(left.joined(separator: ", ")) of '\(layout.folder)' could not be stopped; "
+                "the processes \(left.joined(separator: ", ")) of '\(layout.directory)' could not be stopped; "
                     + "the directory was kept, so you can run 'selfheal lab down\(layout.option)' again"
             )
         }
@@ -93,13 +93,13 @@ extension LabCluster {
     }
 
     /// The marker goes last, so that a removal that fails halfway can be repeated.
-    private static func removeFolder(_ layout: Layout) throws(LabError) {
+    private static func removeDirectory(_ layout: Layout) throws(LabError) {
         let marker = ".selfheal-lab"
-        for name in Files.names(in: layout.folder) where name != marker {
-            try Files.remove("\(layout.folder)/\(name)")
+        for name in Files.names(in: layout.directory) where name != marker {
+            try Files.remove("\(layout.directory)/\(name)")
         }
         try Files.remove(layout.marker)
-        try Files.remove(layout.folder)
+        try Files.remove(layout.directory)
     }
 }
 

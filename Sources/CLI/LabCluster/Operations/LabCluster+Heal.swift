@@ -52,7 +52,7 @@ extension LabCluster {
         var acts: [String] = []
         var nextStart = ContinuousClock.now
         try await Waiting.until("the lab is healthy", within: limit, every: self.checkInterval) {
-            () async -> Waiting.Look in
+            () async -> Waiting.Attempt in
             do throws(LabError) {
                 if ContinuousClock.now >= nextStart {
                     for unit in services where self.isDown(unit) {
@@ -75,14 +75,14 @@ extension LabCluster {
         try await Blocking.run { () throws(LabError) in
             var acts: [String] = []
             for host in self.record.hosts {
-                let folder = self.layout.host(host.name)
-                let known = folder.recordedProcesses
+                let directory = self.layout.host(host.name)
+                let known = directory.recordedProcesses
                 let frozen = ProcessTable.read()
                     .ofLab(self.layout, host: host.name, known: known)
                     .filter(\.isFrozen)
                     .map(\.identity)
                 if let listener = self.process(.sshd, on: host.name), frozen.contains(listener) {
-                    try self.replaceListener(listener, of: folder, leaving: frozen)
+                    try self.replaceListener(listener, of: directory, leaving: frozen)
                 }
                 for process in frozen {
                     process.send(SIGCONT)
@@ -101,14 +101,14 @@ extension LabCluster {
     /// because nothing else would identify them as part of the lab.
     private func replaceListener(
         _ listener: ProcessIdentity,
-        of folder: HostLayout,
+        of directory: HostLayout,
         leaving frozen: [ProcessIdentity]
     ) throws(LabError) {
-        let orphans = Set(folder.recordedProcesses + frozen).filter { $0 != listener && $0.state != .down }
+        let orphans = Set(directory.recordedProcesses + frozen).filter { $0 != listener && $0.state != .down }
         let lines = orphans.sorted { $0.pid < $1.pid }.map(\.line)
-        try Files.replace(folder.orphans, with: Array(lines.joined().utf8))
+        try Files.replace(directory.orphans, with: Array(lines.joined().utf8))
         listener.send(SIGKILL)
-        guard listener.waitUntilGone(until: .now + Self.signalPatience) else {
+        guard listener.waitUntilGone(until: .now + Self.signalTimeout) else {
             throw LabError(.leftovers, "the SSH server (pid \(listener.pid)) could not be killed")
         }
     }
@@ -120,7 +120,7 @@ extension LabCluster {
         var holders: [LabRecord.Host] = []
         var others: [LabRecord.Host] = []
         for host in hosts {
-            switch try await self.disk(of: host).look().verdict {
+            switch try await self.disk(of: host).inspect().verdict {
             case .intact: holders.append(host)
             case .lost, .damaged: others.append(host)
             case .unknown(let reason):
@@ -135,7 +135,7 @@ extension LabCluster {
         guard self.record.createsMissingDatabase == false else {
             return
         }
-        try Files.write("\(self.disk(of: member).logFolder)/initialize", "")
+        try Files.write("\(self.disk(of: member).logDir)/initialize", "")
     }
 
     /// Waits until each member answers, even without a quorum, or with `serving` until it serves.
@@ -145,7 +145,7 @@ extension LabCluster {
         within limit: Duration
     ) async throws(LabError) {
         for host in hosts {
-            try await Waiting.until("\(host.name) responds", within: limit) { () async -> Waiting.Look in
+            try await Waiting.until("\(host.name) responds", within: limit) { () async -> Waiting.Attempt in
                 let answer = await self.client(of: host).ask()
                 return answer.isServing || (answer == .notServing && !serving) ? .done : .notYet(answer.description)
             }
@@ -160,7 +160,7 @@ extension LabCluster {
 
     private var checkInterval: Duration { self.record.setup.isReal ? Self.kafkaInterval : Waiting.interval }
 
-    private func health() async -> Waiting.Look {
+    private func health() async -> Waiting.Attempt {
         do throws(LabError) {
             let status = try await self.status(includingDisks: false)
             return status.isHealthy ? .done : .notYet(status.sentence)

@@ -68,7 +68,7 @@ extension LabCluster {
         until isDone: (KafkaStatus) -> Bool
     ) async throws(LabError) {
         var exited: HostService?
-        try await Waiting.until(what, within: limit, every: Self.kafkaInterval) { () async -> Waiting.Look in
+        try await Waiting.until(what, within: limit, every: Self.kafkaInterval) { () async -> Waiting.Attempt in
             exited = services.first(where: self.isDown)
             guard exited == nil else {
                 return .done

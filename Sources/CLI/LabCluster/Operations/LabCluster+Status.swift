@@ -9,13 +9,13 @@ extension LabCluster {
     package func status(includingDisks: Bool = true) async throws(LabError) -> LabStatus {
         let expected = self.record.expectedTree
         let members = try await Concurrently.map(self.members) { (member) async throws(LabError) in
-            try await self.look(at: member, expected: expected, includingDisk: includingDisks)
+            try await self.inspect(at: member, expected: expected, includingDisk: includingDisks)
         }
         let brokers = try await Concurrently.map(self.brokers) { (broker) async throws(LabError) in
-            try await self.look(at: broker)
+            try await self.inspect(at: broker)
         }
         return LabStatus(
-            folder: self.folder,
+            directory: self.directory,
             clusterID: self.clusterID,
             expectedZnodes: expected.count,
             members: members,
@@ -25,7 +25,7 @@ extension LabCluster {
         )
     }
 
-    private func look(
+    private func inspect(
         at member: LabRecord.Host,
         expected: ZnodeTree,
         includingDisk: Bool
@@ -45,11 +45,11 @@ extension LabCluster {
             sshd: self.process(.sshd, on: member.name)?.state ?? .down,
             answer: answer,
             tree: tree.map { LabStatus.Tree($0, expected: expected) },
-            disk: includingDisk ? try await self.disk(of: member).look() : nil
+            disk: includingDisk ? try await self.disk(of: member).inspect() : nil
         )
     }
 
-    private func look(at broker: LabRecord.Host) async throws(LabError) -> LabStatus.Broker {
+    private func inspect(at broker: LabRecord.Host) async throws(LabError) -> LabStatus.Broker {
         LabStatus.Broker(
             name: broker.name,
             address: broker.address,

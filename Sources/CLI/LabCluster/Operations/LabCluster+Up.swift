@@ -21,13 +21,13 @@ extension LabCluster {
             options.startTimeout *= 2
         }
         let programs = try options.programs.resolved(needsZooKeeper: options.kafka?.mode ?? .zookeeper == .zookeeper)
-        let layout = Layout(folder: options.folder)
+        let layout = Layout(directory: options.directory)
         try layout.claim()
         do throws(LabError) {
             return try await Self.build(options, programs: programs, layout: layout, progress: progress)
         } catch {
             // The reason for the failure matters more than a failure to clean up after it.
-            _ = try? await Self.down(folder: options.folder)
+            _ = try? await Self.down(directory: options.directory)
             throw error
         }
     }
@@ -39,7 +39,7 @@ extension LabCluster {
         progress: @escaping @Sendable (String) -> Void
     ) async throws(LabError) -> LabCluster {
         var record = try Self.plan(options)
-        progress("hosts on 127.0.\(record.network).x, files in \(layout.folder)")
+        progress("hosts on 127.0.\(record.network).x, files in \(layout.directory)")
         let texts = HostConfiguration(layout: layout, options: options, programs: programs, record: record)
         try texts.writeHosts()
         try await texts.writeKafka()
@@ -78,7 +78,7 @@ extension LabCluster {
 
     private static func plan(_ options: LabOptions) throws(LabError) -> LabRecord {
         let network = try LoopbackNetwork.choose(
-            for: options.folder,
+            for: options.directory,
             members: options.members,
             brokers: options.brokers,
             hasKafkaSetup: options.kafka != nil,
@@ -179,7 +179,7 @@ extension LabCluster {
         within limit: Duration
     ) async throws(LabError) -> LabRecord.Host {
         var leader: LabRecord.Host?
-        try await Waiting.until("a leader accepts the znodes", within: limit) { () async -> Waiting.Look in
+        try await Waiting.until("a leader accepts the znodes", within: limit) { () async -> Waiting.Attempt in
             leader = await self.leader()
             guard let leader else {
                 return .notYet("no member is the leader; their logs are in \(self.layout.hosts)/*/log")
@@ -201,29 +201,29 @@ extension LabCluster {
 extension HostConfiguration {
     /// Creates each host's directories and all files that need no key.
     fileprivate func writeHosts() throws(LabError) {
-        try Files.makeFolder(self.layout.hosts)
-        try Files.makeFolder(self.layout.serviceFolder)
+        try Files.makeDirectory(self.layout.hosts)
+        try Files.makeDirectory(self.layout.serviceDirectory)
         for host in self.record.hosts {
-            let folder = self.layout.host(host.name)
-            try Files.makeFolder(folder.folder)
-            for path in folder.all {
-                try Files.makeFolder(path)
+            let directory = self.layout.host(host.name)
+            try Files.makeDirectory(directory.directory)
+            for path in directory.all {
+                try Files.makeDirectory(path)
             }
-            try Files.write(folder.sshdConfiguration, self.sshd(for: host))
-            try Files.write(folder.daemon(.sshd), self.sshdDaemon(for: host))
+            try Files.write(directory.sshdConfiguration, self.sshd(for: host))
+            try Files.write(directory.daemon(.sshd), self.sshdDaemon(for: host))
         }
         for member in self.record.members {
-            let folder = self.layout.host(member.name)
-            let logs = self.record.separatesLogs ? folder.separateLogs : folder.data
-            try Files.makeFolder(logs)
-            try Files.write("\(folder.data)/myid", "\(member.number)\n")
+            let directory = self.layout.host(member.name)
+            let logs = self.record.separatesLogs ? directory.separateLogs : directory.data
+            try Files.makeDirectory(logs)
+            try Files.write("\(directory.data)/myid", "\(member.number)\n")
             if self.options.createsMissingDatabase == false {
                 // This marker lets the members of a new ensemble start once with an empty disk.
                 try Files.write("\(logs)/initialize", "")
             }
-            try Files.write(folder.zooKeeperConfiguration, self.zooKeeper(for: member))
-            try Files.write(folder.loggingConfiguration, self.logging(for: member))
-            try Files.write(folder.daemon(.zookeeper), self.zooKeeperDaemon(for: member))
+            try Files.write(directory.zooKeeperConfiguration, self.zooKeeper(for: member))
+            try Files.write(directory.loggingConfiguration, self.logging(for: member))
+            try Files.write(directory.daemon(.zookeeper), self.zooKeeperDaemon(for: member))
         }
     }
 
@@ -232,13 +232,13 @@ extension HostConfiguration {
         if let setup = self.record.kafka {
             try Files.write(self.layout.loginCommand, HostLogin.script(layout: self.layout), mode: 0o700)
             try Files.write(
-                "\(self.layout.serviceFolder)/systemctl",
+                "\(self.layout.serviceDirectory)/systemctl",
                 HostLogin.systemctl(layout: self.layout),
                 mode: 0o700
             )
             for broker in self.record.brokers {
-                for path in setup.logPaths.map({ "\(self.layout.host(broker.name).folder)/\($0)" }) {
-                    try Files.makeFolder(path)
+                for path in setup.logPaths.map({ "\(self.layout.host(broker.name).directory)/\($0)" }) {
+                    try Files.makeDirectory(path)
                     if let size = setup.diskSize {
                         try await LogDisks.mount(path, mebibytes: size)
                     }

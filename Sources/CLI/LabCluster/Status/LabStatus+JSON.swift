@@ -112,7 +112,7 @@ extension LabStatus {
         let kafka: Kafka?
 
         init(_ status: LabStatus) {
-            self.folder = status.folder
+            self.folder = status.directory
             self.verdict = status.verdict
             self.sentence = status.sentence
             self.clusterId = status.clusterID

@@ -51,7 +51,7 @@ package struct LabStatus: Hashable, Sendable {
         case dataLost = "data_lost"
     }
 
-    package var folder: String
+    package var directory: String
     package var clusterID: String
     package var expectedZnodes: Int
     package var members: [Member]

@@ -22,7 +22,7 @@ enum ChildProcess {
     /// The default timeout.
     ///
     /// It is long enough that only a hung program reaches it, even on a busy machine.
-    static let patience: Duration = .seconds(120)
+    static let timeLimit: Duration = .seconds(120)
 
     /// Runs a program to completion.
     ///
@@ -32,7 +32,7 @@ enum ChildProcess {
         _ arguments: [String],
         adding environment: [String: String] = [:],
         keeping limit: Int = Self.outputLimit,
-        within deadline: Duration = Self.patience
+        within deadline: Duration = Self.timeLimit
     ) async throws(LabError) -> Outcome {
         try await Blocking.run { () throws(LabError) in
             try Self.runBlocking(arguments, adding: environment, keeping: limit, within: deadline)

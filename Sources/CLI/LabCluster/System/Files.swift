@@ -87,7 +87,7 @@ enum Files {
         }
     }
 
-    static func makeFolder(_ path: String) throws(LabError) {
+    static func makeDirectory(_ path: String) throws(LabError) {
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else {
             throw LabError(.file, "the directory '\(path)' cannot be created: \(Self.reason())")
         }
@@ -104,8 +104,8 @@ enum Files {
     }
 
     /// Returns the sorted names in a directory, or an empty array if it does not exist.
-    static func names(in folder: String) -> [String] {
-        ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
+    static func names(in directory: String) -> [String] {
+        ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).sorted()
     }
 
     static func exists(_ path: String) -> Bool {

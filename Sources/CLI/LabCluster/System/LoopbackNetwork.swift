@@ -22,13 +22,13 @@ enum LoopbackNetwork {
     /// Two labs that start simultaneously could still choose the same network. Different starting points make that
     /// unlikely, and the later lab then fails to start and is removed.
     static func choose(
-        for folder: String,
+        for directory: String,
         members: Int,
         brokers: Int,
         hasKafkaSetup: Bool = false,
         ports: LabOptions.Ports
     ) throws(LabError) -> Int {
-        let hash = folder.utf8.reduce(5381 as UInt64) { ($0 << 5) &+ $0 &+ UInt64($1) }
+        let hash = directory.utf8.reduce(5381 as UInt64) { ($0 << 5) &+ $0 &+ UInt64($1) }
         let start = Int(hash % UInt64(Self.choices.count))
         var reason = ""
         for offset in 0..<Self.choices.count {

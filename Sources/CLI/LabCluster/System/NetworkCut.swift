@@ -21,15 +21,15 @@ struct NetworkCut: Sendable {
     ///
     /// The longest is OpenSSH's, at 128.
     static let queueLimit = 512
-    static let patience: Duration = .seconds(30)
+    static let timeLimit: Duration = .seconds(30)
     /// Loopback answers in microseconds, so a connection that takes this long was dropped, or the machine is busy.
-    static let knockMilliseconds = 200
+    static let connectMilliseconds = 200
     /// A second, longer attempt distinguishes a dropped connection from a busy machine.
-    static let secondKnockMilliseconds = 1_000
+    static let secondConnectMilliseconds = 1_000
 
     /// Freezes the host, then fills its queues.
     func make() throws(LabError) -> String {
-        let end = ContinuousClock.now + Self.patience
+        let end = ContinuousClock.now + Self.timeLimit
         // sshd may be forking a child right now, so repeat until all processes are frozen.
         var processes: [ProcessTable.Entry] = []
         repeat {
@@ -70,11 +70,11 @@ struct NetworkCut: Sendable {
             preconditionFailure("the hosts of a lab have numeric addresses")
         }
         for _ in 0..<Self.queueLimit {
-            switch Self.knock(address, milliseconds: Self.knockMilliseconds) {
+            switch Self.tryConnect(address, milliseconds: Self.connectMilliseconds) {
             case .accepted: continue
             case .refused: return
             case .dropped:
-                guard Self.knock(address, milliseconds: Self.secondKnockMilliseconds) == .accepted else {
+                guard Self.tryConnect(address, milliseconds: Self.secondConnectMilliseconds) == .accepted else {
                     return
                 }
             }
@@ -86,7 +86,7 @@ struct NetworkCut: Sendable {
         )
     }
 
-    private enum Knock {
+    private enum ConnectResult {
         case accepted
         /// There is no listener, so there is no queue to fill.
         case refused
@@ -94,14 +94,14 @@ struct NetworkCut: Sendable {
     }
 
     /// Attempts a connection and returns the result.
-    private static func knock(_ address: SocketAddress, milliseconds: Int) -> Knock {
+    private static func tryConnect(_ address: SocketAddress, milliseconds: Int) -> ConnectResult {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else {
             return .dropped
         }
         defer { close(descriptor) }
-        var patience = timeval(tv_sec: milliseconds / 1_000, tv_usec: milliseconds % 1_000 * 1_000)
-        setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
+        var timeLimit = timeval(tv_sec: milliseconds / 1_000, tv_usec: milliseconds % 1_000 * 1_000)
+        setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeLimit, socklen_t(MemoryLayout<timeval>.size))
         if address.connect(descriptor) == 0 {
             return .accepted
         }

@@ -74,7 +74,7 @@ struct ProcessTable: Sendable {
     /// that names its configuration file, so that also counts, as do its children. `host` restricts the result to one
     /// host, and `known` processes are always included.
     func ofLab(_ layout: Layout, host: String? = nil, known: [ProcessIdentity] = []) -> [Entry] {
-        let folder = host.map { layout.host($0).folder } ?? layout.folder
+        let directory = host.map { layout.host($0).directory } ?? layout.directory
         let known = Set(known)
         let roots = self.entries.filter { entry in
             let pid = entry.identity.pid
@@ -82,14 +82,14 @@ struct ProcessTable: Sendable {
                 return true
             }
             let environment = Self.words(in: "/proc/\(pid)/environ", separator: 0)
-            if environment.contains("SELFHEAL_LAB=\(layout.folder)") {
+            if environment.contains("SELFHEAL_LAB=\(layout.directory)") {
                 guard let host else {
                     return true
                 }
                 return environment.contains("SELFHEAL_LAB_HOST=\(host)")
             }
             let command = Self.words(in: "/proc/\(pid)/cmdline", separator: UInt8(ascii: " "))
-            return command.first == "sshd:" && command.contains { $0.hasPrefix(folder + "/") }
+            return command.first == "sshd:" && command.contains { $0.hasPrefix(directory + "/") }
         }
         return self.withDescendants(of: Set(roots.map(\.identity.pid)))
     }

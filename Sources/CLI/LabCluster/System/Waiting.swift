@@ -3,7 +3,7 @@
 
 /// Polls until a condition holds.
 enum Waiting {
-    enum Look: Sendable {
+    enum Attempt: Sendable {
         case done
         /// The condition is not met yet.
         ///
@@ -21,10 +21,10 @@ enum Waiting {
         _ what: String,
         within limit: Duration,
         every interval: Duration = Self.interval,
-        _ look: () async -> Look
+        _ inspect: () async -> Attempt
     ) async throws(LabError) {
         let end = ContinuousClock.now + limit
-        while case .notYet(let reason) = await look() {
+        while case .notYet(let reason) = await inspect() {
             guard ContinuousClock.now < end else {
                 throw LabError(.timedOut, "timed out after \(limit) waiting until \(what): \(reason)")
             }

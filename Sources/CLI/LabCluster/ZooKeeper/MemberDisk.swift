@@ -8,14 +8,14 @@ internal import ProbeZooKeeper
 /// `myid`, the configuration and everything else outside `version-2` are never changed.
 struct MemberDisk: Sendable {
     let name: String
-    let dataFolder: String
-    let logFolder: String
+    let dataDir: String
+    let logDir: String
 
-    private static let versionFolder = "version-2"
+    private static let versionDirectory = "version-2"
 
     /// Reads the state of the files with the same script that the engine runs on a host.
-    func look() async throws(LabError) -> ZooKeeperDiskState {
-        let arguments = DiskStateScript.arguments(dataDirectory: self.dataFolder, logDirectory: self.logFolder)
+    func inspect() async throws(LabError) -> ZooKeeperDiskState {
+        let arguments = DiskStateScript.arguments(dataDirectory: self.dataDir, logDirectory: self.logDir)
         let outcome = try await ChildProcess.run(
             ["/bin/sh", "-c", DiskStateScript.text, "sh"] + arguments,
             keeping: DiskStateScript.outputLimit
@@ -24,17 +24,17 @@ struct MemberDisk: Sendable {
     }
 
     func wipe() throws(LabError) -> String {
-        for folder in Set([self.dataFolder, self.logFolder]).sorted() {
-            try Files.remove("\(folder)/\(Self.versionFolder)")
+        for directory in Set([self.dataDir, self.logDir]).sorted() {
+            try Files.remove("\(directory)/\(Self.versionDirectory)")
         }
         return "emptied the disk of \(self.name)"
     }
 
     /// Flips one bit in the middle of every snapshot, as a dying disk might.
-    func spoilSnapshots() throws(LabError) -> String {
-        let snapshots = Self.files("snapshot.", in: self.dataFolder)
+    func corruptSnapshots() throws(LabError) -> String {
+        let snapshots = Self.files("snapshot.", in: self.dataDir)
         guard !snapshots.isEmpty else {
-            throw LabError(.file, "\(self.name) has no snapshot in '\(self.dataFolder)' to corrupt")
+            throw LabError(.file, "\(self.name) has no snapshot in '\(self.dataDir)' to corrupt")
         }
         for path in snapshots {
             guard var bytes = Files.read(path), !bytes.isEmpty else {
@@ -48,7 +48,7 @@ struct MemberDisk: Sendable {
 
     /// Cuts the newest log in the middle of its last record, as a crash in a write might.
     func tearNewestLog() throws(LabError) -> String {
-        for path in Self.files("log.", in: self.logFolder).reversed() {
+        for path in Self.files("log.", in: self.logDir).reversed() {
             guard let bytes = Files.read(path) else {
                 throw LabError(.file, "the log '\(path)' cannot be read")
             }
@@ -58,7 +58,7 @@ struct MemberDisk: Sendable {
             try Files.write(path, Array(bytes[..<(last.lowerBound + last.count / 2)]))
             return "cut the last record of \(path) of \(self.name) in half"
         }
-        throw LabError(.file, "\(self.name) has no record in '\(self.logFolder)' to truncate")
+        throw LabError(.file, "\(self.name) has no record in '\(self.logDir)' to truncate")
     }
 
     /// Returns the byte range of the last record in an intact log.
@@ -83,13 +83,13 @@ struct MemberDisk: Sendable {
     /// Returns the matching files, oldest first.
     ///
     /// Their names end in an unpadded hexadecimal zxid, so they cannot be sorted as text.
-    private static func files(_ prefix: String, in folder: String) -> [String] {
-        let folder = "\(folder)/\(Self.versionFolder)"
-        let numbered = Files.names(in: folder).compactMap { name -> (Zxid, String)? in
+    private static func files(_ prefix: String, in directory: String) -> [String] {
+        let directory = "\(directory)/\(Self.versionDirectory)"
+        let numbered = Files.names(in: directory).compactMap { name -> (Zxid, String)? in
             guard name.hasPrefix(prefix), let zxid = Zxid(hexadecimal: name.dropFirst(prefix.count)) else {
                 return nil
             }
-            return (zxid, "\(folder)/\(name)")
+            return (zxid, "\(directory)/\(name)")
         }
         return numbered.sorted { $0.0 < $1.0 }.map(\.1)
     }

@@ -85,7 +85,7 @@ struct Approve: AsyncParsableCommand {
             digest = try await self.showQuestion(configuration)
         }
         try await self.vote.send(.granted, digest: digest, configuration)
-        await StoreState(configuration: configuration).mentionFreeze()
+        await StoreState(configuration: configuration).printFreezeNotice()
     }
 
     /// Shows the open question, asks for confirmation, and returns the question's digest.
@@ -94,15 +94,15 @@ struct Approve: AsyncParsableCommand {
         let question = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
             try await line.send(request)
         }
-        Terminal.say(question.text.printableLines)
+        Terminal.printMessage(question.text.printableLines)
         // A shell makes a typed command the leader of the foreground process group. A command in a script is not, and must not block.
         guard !self.yes, tcgetpgrp(STDIN_FILENO) == getpid() else {
             return question.digest
         }
         Terminal.write("Approve? [yes/no] ", to: STDERR_FILENO)
         guard ["y", "yes"].contains(readLine()?.lowercased().filter { !$0.isWhitespace }) else {
-            Terminal.say("No vote was cast. To refuse the request, use 'selfheal deny'.")
-            throw ExitCode.answerIsNo
+            Terminal.printMessage("No vote was cast. To refuse the request, use 'selfheal deny'.")
+            throw ExitCode.negativeResult
         }
         return question.digest
     }

@@ -62,7 +62,7 @@ struct Check: ParsableCommand {
             let isFine = Self.report(loaded, self.format, strict: self.strict)
             // Exit without freeing memory, which is faster.
             withExtendedLifetime(loaded) {
-                Glibc.exit((isFine ? ExitCode.success : ExitCode.answerIsNo).rawValue)
+                Glibc.exit((isFine ? ExitCode.success : ExitCode.negativeResult).rawValue)
             }
         }
         var read = Dictionary(zip(self.files, loaded.map { $0.files.map(\.path) })) { first, _ in first }
@@ -79,7 +79,7 @@ struct Check: ParsableCommand {
                 read[file] = Array(Set(read[file] ?? []).union(runbook.files.map(\.path)))
             }
             try watch.add(Array(read.values.joined()))
-            Terminal.say("")
+            Terminal.printMessage("")
             _ = Self.report(loaded, self.format, strict: self.strict)
         }
     }
@@ -110,7 +110,7 @@ struct Check: ParsableCommand {
         let renderer = DiagnosticRenderer(
             files: loaded.flatMap(\.files),
             usesColour: Terminal.usesColour(on: STDOUT_FILENO),
-            width: Terminal.breakingWidth(of: STDOUT_FILENO)
+            width: Terminal.wrapWidth(of: STDOUT_FILENO)
         )
         for runbook in loaded {
             if !runbook.diagnostics.isEmpty {
@@ -120,7 +120,7 @@ struct Check: ParsableCommand {
             let errors = runbook.diagnostics.count { $0.severity == .error }
             let warnings = runbook.diagnostics.count - errors
             let steps = runbook.configurationSummary ?? runbook.plan.map { "\($0.stateCount.counted("step")), " } ?? ""
-            Terminal.say(
+            Terminal.printMessage(
                 "\(runbook.file.path): \(steps)\(errors.counted("error")), \(warnings.counted("warning"))"
             )
         }

@@ -40,13 +40,13 @@ struct ConfigCheck: ParsableCommand {
         var loaded = WatchRules.withRunbooksChecked(
             WatchRules.withMaintenanceChecked(try self.files.loadFiles(leavingOutIncompleteChannels: true))
         )
-        loaded.diagnostics += try self.mistakesOfOtherEnvironments(loaded)
+        loaded.diagnostics += try self.errorsOfOtherEnvironments(loaded)
         guard let file = loaded.files.first else {
             throw ExitCode.weFailed
         }
         let checked = RunbookFile.of(loaded, file)
         guard Check.report([checked], self.format, strict: self.strict) else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 }
@@ -55,7 +55,7 @@ extension ConfigCheck {
     /// Returns the errors of the environments that were not requested, so that they are found before they are needed.
     ///
     /// Values that are missing here are ignored, because they may exist there.
-    private func mistakesOfOtherEnvironments(_ loaded: LoadedConfiguration) throws -> [Diagnostic] {
+    private func errorsOfOtherEnvironments(_ loaded: LoadedConfiguration) throws -> [Diagnostic] {
         guard self.files.layers.sources.overlay == nil else {
             return []
         }
@@ -106,7 +106,9 @@ struct ConfigShow: ParsableCommand {
         let loaded = try self.files.loadFiles(leavingOutIncompleteChannels: true)
         if !loaded.diagnostics.isEmpty {
             let usesColour = Terminal.usesColour(on: STDERR_FILENO)
-            Terminal.say(DiagnosticRenderer(files: loaded.files, usesColour: usesColour).render(loaded.diagnostics))
+            Terminal.printMessage(
+                DiagnosticRenderer(files: loaded.files, usesColour: usesColour).render(loaded.diagnostics)
+            )
         }
         if let shown = EffectiveConfiguration(loaded, withDefaults: self.effective) {
             switch self.format {
@@ -115,7 +117,7 @@ struct ConfigShow: ParsableCommand {
             }
         }
         guard loaded.configuration != nil else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 }

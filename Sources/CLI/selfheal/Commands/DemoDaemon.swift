@@ -18,7 +18,7 @@ import SystemIO
 /// It must detect the failure by itself. Its log is shown live, and the demo waits for entries in it.
 final class DemoDaemon: Sendable {
     /// The timeout for each stage, which allows for a slow human approval.
-    private static let patience = Duration.seconds(1_800)
+    private static let timeLimit = Duration.seconds(1_800)
 
     let engine: Engine
     private let work: Task<Void, any Error>
@@ -32,7 +32,7 @@ final class DemoDaemon: Sendable {
         do throws(EngineError) {
             return DemoDaemon(try Engine.open(configuration), runbook)
         } catch {
-            Terminal.say(error.message)
+            Terminal.printMessage(error.message)
             throw ExitCode.weFailed
         }
     }
@@ -46,9 +46,9 @@ final class DemoDaemon: Sendable {
         let daemon = Daemon(
             engine: engine,
             runbooks: [runbook],
-            surroundings: Daemon.Dependencies(
+            dependencies: Daemon.Dependencies(
                 logger: Logger(clock: engine.clock) { entry in
-                    Terminal.say("[watch] \(entry.message.printable)")
+                    Terminal.printMessage("[watch] \(entry.message.printable)")
                     continuation.yield(entry)
                 },
                 observer: { _ in ProgressPrinter(isQuiet: false) },
@@ -57,7 +57,7 @@ final class DemoDaemon: Sendable {
         )
         self.work = Task {
             let limit = Task {
-                try await Task.sleep(for: Self.patience)
+                try await Task.sleep(for: Self.timeLimit)
                 continuation.finish()
             }
             defer {
@@ -73,8 +73,8 @@ final class DemoDaemon: Sendable {
         for await entry in self.entries where events.contains(entry.event) {
             return entry
         }
-        Terminal.say(
-            "the daemon exited, or the demo timed out after \(Self.patience); run 'selfheal lab status' to see "
+        Terminal.printMessage(
+            "the daemon exited, or the demo timed out after \(Self.timeLimit); run 'selfheal lab status' to see "
                 + "the cluster"
         )
         throw ExitCode.weFailed
@@ -101,8 +101,8 @@ extension LogEntry {
 extension Engine {
     /// Lets demo users vote at each of the run's gates in turn.
     ///
-    /// With `asPersonSits`, the user at the terminal is asked too, and alone answers the gates that need only one vote.
-    func approve(_ run: RunID, as people: [String], asPersonSits: Bool) -> Task<Void, Never> {
+    /// With `hasInteractiveUser`, the user at the terminal is asked too, and alone answers the gates that need only one vote.
+    func approve(_ run: RunID, as people: [String], hasInteractiveUser: Bool) -> Task<Void, Never> {
         Task {
             var answered: Set<String> = []
             while !Task.isCancelled {
@@ -110,7 +110,7 @@ extension Engine {
                 guard let machine = try? await self.reach(run).machine() else {
                     continue
                 }
-                for gate in machine.openGates where !asPersonSits || gate.gate.needed > 1 {
+                for gate in machine.openGates where !hasInteractiveUser || gate.gate.needed > 1 {
                     for person in people where answered.insert("\(gate.gate.step) \(person)").inserted {
                         let request = OperatorRequest.vote(
                             run: run.text,

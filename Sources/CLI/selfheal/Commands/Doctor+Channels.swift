@@ -9,11 +9,11 @@ import SelfhealEngine
 
 extension ChannelFacts {
     /// The timeout, which equals that of a delivery attempt.
-    private static let longestCheck = NotificationService.Policy().attemptTimeout
+    private static let checkTimeout = NotificationService.Policy().attemptTimeout
 
     /// Tests the channels of a configuration without sending a message.
     static func checking(_ configuration: SelfhealConfiguration, within limit: Duration) async -> [ChannelFacts] {
-        let checks = await configuration.checkChannels(timeout: min(limit, self.longestCheck))
+        let checks = await configuration.checkChannels(timeout: min(limit, self.checkTimeout))
         return configuration.channels.map { channel in
             let finding: Finding? =
                 switch checks[channel.name] {

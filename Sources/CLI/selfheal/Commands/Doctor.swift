@@ -52,7 +52,7 @@ struct DoctorCommand: AsyncParsableCommand {
         case .text: Terminal.output(DoctorReportText(examination, width: Terminal.width(of: STDOUT_FILENO)).text)
         }
         if !examination.problems.isEmpty {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 
@@ -64,7 +64,7 @@ struct DoctorCommand: AsyncParsableCommand {
         let (configuration, incomplete) = try self.configuration.loadWithIncompleteChannels()
         async let libraries = Self.libraries()
         let outlook = await StoreStatus.of(
-            folder: configuration.storeFolder,
+            directory: configuration.storeDirectory,
             doubtful: RunState.endedInDoubt.rawValue
         )
         let freeze = await StoreState(configuration: configuration).freeze()
@@ -75,7 +75,7 @@ struct DoctorCommand: AsyncParsableCommand {
         var examination = DoctorReport(
             libraries: await libraries,
             hosts: hosts.map { HostFinding($0) },
-            store: StoreFinding(StoreFacts(outlook, folder: configuration.storeFolder, freeze: freeze)),
+            store: StoreFinding(StoreFacts(outlook, directory: configuration.storeDirectory, freeze: freeze)),
             channels: await complete + others,
             clusterID: await clusterID
         )
@@ -92,7 +92,7 @@ struct DoctorCommand: AsyncParsableCommand {
     private func clusterID(in inventory: Inventory) async -> Finding? {
         do {
             let prober = try SocketProber()
-            let timeout = min(Inventory.lookTimeout, self.timeout.length)
+            let timeout = min(Inventory.probeTimeout, self.timeout.length)
             let finding = await ClusterIDCheck.finding(in: inventory, using: prober, timeout: timeout)
             await prober.shutdown()
             return finding
@@ -107,11 +107,11 @@ struct DoctorCommand: AsyncParsableCommand {
             try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
             client = try SSHClient()
         } catch {
-            Terminal.say("\(error)")
+            Terminal.printMessage("\(error)")
             throw ExitCode.weFailed
         }
         let visits = HostInspector(client: client, limit: self.timeout.length)
-        let family = await StoredIncarnations.knownFamily(inStoreAt: configuration.storeFolder)
+        let family = await StoredIncarnations.knownFamily(inStoreAt: configuration.storeDirectory)
         let facts = await visits.visit(configuration.inventory.nodes, family: family)
         await client.shutDown()
         return facts
@@ -148,7 +148,7 @@ struct DoctorCommand: AsyncParsableCommand {
 }
 
 extension StoreFacts {
-    init(_ outlook: StoreStatus, folder: String, freeze: String?) {
+    init(_ outlook: StoreStatus, directory: String, freeze: String?) {
         let state: State =
             switch outlook.state {
             case .missing(let nearest, let isWritable): .missing(nearest: nearest, isWritable: isWritable)
@@ -157,7 +157,7 @@ extension StoreFacts {
                 .there(schema: schema, runs: runs, unfinished: unfinished, inDoubt: inDoubt)
             }
         self.init(
-            folder: folder,
+            directory: directory,
             state: state,
             engine: outlook.engine,
             freeBytes: outlook.freeBytes,

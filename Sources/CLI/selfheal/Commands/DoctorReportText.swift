@@ -21,11 +21,11 @@ struct DoctorReportText {
             parts.append(self.hosts)
         }
         if let store = self.examination.store {
-            var lines = [Self.line("store", store.facts.folder), Self.line("", store.summary)]
+            var lines = [Self.line("store", store.facts.directory), Self.line("", store.summary)]
             for channel in self.examination.channels {
                 let state =
                     switch channel.finding.grade {
-                    case .fine, .note: channel.finding.says
+                    case .fine, .note: channel.finding.detail
                     case .unknown: "not checked"
                     case .wrong: channel.missing.isEmpty ? "FAILED" : "INCOMPLETE"
                     }
@@ -53,7 +53,7 @@ struct DoctorReportText {
                 case .unknown: "unknown"
                 }
             let open = library.defects.filter { $0.state == .open }
-            let harmless = open.count { $0.defect.noHarm != nil }
+            let harmless = open.count { $0.defect.notAffectedReason != nil }
             let unknown = library.defects.count { $0.state == .unknown }
             let words = [
                 "\(library.defects.count - open.count - unknown) of \(library.defects.count) fixed",
@@ -84,14 +84,14 @@ struct DoctorReportText {
                 ? left.offset < right.offset : left.element.grade > right.element.grade
         }
         for (_, finding) in shown {
-            let who = finding.says.hasPrefix("\(finding.subject) ") ? "" : "\(finding.subject): "
+            let who = finding.detail.hasPrefix("\(finding.subject) ") ? "" : "\(finding.subject): "
             lines += TextWrap.lines(
-                "\(finding.grade.rawValue): \(who)\(finding.says)",
+                "\(finding.grade.rawValue): \(who)\(finding.detail)",
                 self.width,
                 indent: 4
             )
-            if let cure = finding.cure {
-                lines += TextWrap.lines("    fix: \(cure)", self.width, indent: 8)
+            if let remedy = finding.remedy {
+                lines += TextWrap.lines("    fix: \(remedy)", self.width, indent: 8)
             }
         }
         let count = self.examination.problems.count

@@ -62,10 +62,10 @@ struct Eval: ParsableCommand {
                     files: refusal.files,
                     usesColour: Terminal.usesColour(on: STDERR_FILENO)
                 )
-                Terminal.say(renderer.render(refusal.diagnostics))
+                Terminal.printMessage(renderer.render(refusal.diagnostics))
             case .json: Terminal.output(JSON.array(refusal.diagnostics.map(\.json)).prettyText)
             }
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 

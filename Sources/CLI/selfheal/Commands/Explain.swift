@@ -15,12 +15,12 @@ struct Explain: ParsableCommand {
 
     func run() throws {
         guard let code = Self.code(self.code) else {
-            Terminal.say("'\(self.code)' is not a diagnostic code; codes look like RB0207")
+            Terminal.printMessage("'\(self.code)' is not a diagnostic code; codes look like RB0207")
             throw ExitCode.askedWrongly
         }
         guard let page = DiagnosticPages.page(code) else {
-            Terminal.say("unknown diagnostic code \(code)")
-            throw ExitCode.answerIsNo
+            Terminal.printMessage("unknown diagnostic code \(code)")
+            throw ExitCode.negativeResult
         }
         Terminal.output(page)
     }

@@ -48,8 +48,8 @@ struct Graph: AsyncParsableCommand {
     private func drawSVG(_ text: String, of plan: Plan) async throws {
         let count = plan.regions.reduce(0) { $0 + $1.states.count }
         guard count <= Self.stepLimit else {
-            Terminal.say("\(count) steps are too many to draw; the limit is \(Self.stepLimit)")
-            throw ExitCode.answerIsNo
+            Terminal.printMessage("\(count) steps are too many to draw; the limit is \(Self.stepLimit)")
+            throw ExitCode.negativeResult
         }
         do {
             let result = try await Subprocess.run(
@@ -60,12 +60,12 @@ struct Graph: AsyncParsableCommand {
                 error: .string(limit: 64 << 10)
             )
             guard result.terminationStatus.isSuccess else {
-                Terminal.say("Graphviz failed (\(result.terminationStatus)): \(result.standardError)")
+                Terminal.printMessage("Graphviz failed (\(result.terminationStatus)): \(result.standardError)")
                 throw ExitCode.weFailed
             }
             Terminal.write(result.standardOutput, to: STDOUT_FILENO)
         } catch let error as SubprocessError where error.code == .executableNotFound {
-            Terminal.say("Graphviz is not installed; run 'apt-get install graphviz', or use '--format dot'")
+            Terminal.printMessage("Graphviz is not installed; run 'apt-get install graphviz', or use '--format dot'")
             throw ExitCode.weFailed
         }
     }

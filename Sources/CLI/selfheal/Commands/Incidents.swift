@@ -46,29 +46,29 @@ struct Incidents: ParsableCommand {
 
     private static let ending = ".scenario.yaml"
 
-    private var folder: String { self.incidentFolder ?? SharedFiles.folder("examples/incidents") }
-    private var runbooks: String { self.runbookFolder ?? SharedFiles.folder("runbooks") }
+    private var directory: String { self.incidentFolder ?? SharedFiles.directory("examples/incidents") }
+    private var runbooks: String { self.runbookFolder ?? SharedFiles.directory("runbooks") }
 
     /// Identifies an incident's two files, following links; `nil` if one is missing.
     private func inodes(of name: String) -> [ino_t]? {
         let inodes = [Self.ending, ".yaml"].compactMap { suffix in
             var status = stat()
-            return stat("\(self.folder)/\(name)\(suffix)", &status) == 0 ? status.st_ino : nil
+            return stat("\(self.directory)/\(name)\(suffix)", &status) == 0 ? status.st_ino : nil
         }
         return inodes.count == 2 ? inodes : nil
     }
 
     func run() throws {
-        let names = TestFiles.names(in: self.folder).filter { $0.hasSuffix(Self.ending) }
+        let names = TestFiles.names(in: self.directory).filter { $0.hasSuffix(Self.ending) }
             .map { String($0.dropLast(Self.ending.count)) }
         // A renamed incident keeps its old name as symbolic links, and must be simulated only once.
         var seen: Set<[ino_t]> = []
         let chosen = names.filter { name in self.only.map { name.contains($0) } ?? true }
             .filter { name in self.inodes(of: name).map { seen.insert($0).inserted } ?? true }
         guard !chosen.isEmpty else {
-            Terminal.say(
+            Terminal.printMessage(
                 names.isEmpty
-                    ? "there is no '*\(Self.ending)' in '\(self.folder)'"
+                    ? "there is no '*\(Self.ending)' in '\(self.directory)'"
                     : "no incident's name contains '\(self.only ?? "")'; available: \(names.joined(separator: ", "))"
             )
             throw ExitCode.askedWrongly
@@ -79,13 +79,13 @@ struct Incidents: ParsableCommand {
         case .json: Terminal.output(Incident.json(incidents).prettyText)
         }
         guard incidents.allSatisfy({ $0.guarded.isHarmless }) else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 
     private func incident(_ name: String) throws -> Incident {
-        let scenario = try self.scenario("\(self.folder)/\(name)\(Self.ending)")
-        let unguarded = try self.account("\(self.folder)/\(name).yaml", in: scenario.withoutGuardRails)
+        let scenario = try self.scenario("\(self.directory)/\(name)\(Self.ending)")
+        let unguarded = try self.account("\(self.directory)/\(name).yaml", in: scenario.withoutGuardRails)
         let guarded = try self.account("\(self.runbooks)/\(unguarded.runbook).yaml", in: scenario)
         return Incident(name: name, title: scenario.title ?? "", unguarded: unguarded, guarded: guarded)
     }
@@ -108,7 +108,7 @@ struct Incidents: ParsableCommand {
     private func scenario(_ path: String) throws -> Scenario {
         switch TextFile.read(path) {
         case .failure(let problem):
-            Terminal.say("'\(path)' cannot be read: \(problem.reason)")
+            Terminal.printMessage("'\(path)' cannot be read: \(problem.reason)")
             throw ExitCode.askedWrongly
         case .success(let bytes):
             let document = YAMLDocument.parse(path: path, bytes: bytes)

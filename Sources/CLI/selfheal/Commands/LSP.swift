@@ -58,12 +58,12 @@ struct LSP: ParsableCommand {
             guard !Self.hasMore else {
                 continue
             }
-            for message in server.tellDiagnostics() {
+            for message in server.publishDiagnostics() {
                 Self.send(message)
             }
         }
         // The editor disconnected without sending `exit`.
-        throw ExitCode.answerIsNo
+        throw ExitCode.negativeResult
     }
 
     private static func languages() -> EditorLanguages {
@@ -78,7 +78,7 @@ struct LSP: ParsableCommand {
                         SelfhealConfiguration.load(
                             document,
                             from: .here,
-                            baseFolder: TextFile.folder(of: document.file.path),
+                            baseDirectory: TextFile.directory(of: document.file.path),
                             leavingOutIncompleteChannels: true
                         )
                         .diagnostics.filter { $0.span.path == document.file.path }

@@ -19,8 +19,8 @@ struct Lab: AsyncParsableCommand {
     )
 
     struct DirectoryOption: ParsableArguments {
-        @Option(help: "The lab's directory.")
-        var folder = LabOptions.defaultFolder
+        @Option(name: .customLong("folder"), help: "The lab's directory.")
+        var directory = LabOptions.defaultDirectory
     }
 
     struct KafkaOptions: ParsableArguments {
@@ -67,9 +67,9 @@ struct Lab: AsyncParsableCommand {
         do {
             return try await body()
         } catch let error as LabError {
-            Terminal.say(error.message)
+            Terminal.printMessage(error.message)
             switch error.code {
-            case .badOption, .folderTaken, .notALab, .unknownName, .insideLab: throw ExitCode.askedWrongly
+            case .badOption, .directoryTaken, .notALab, .unknownName, .insideLab: throw ExitCode.askedWrongly
             case .programMissing, .portTaken, .couldNotStart, .timedOut, .leftovers, .file: throw ExitCode.weFailed
             }
         }
@@ -78,13 +78,13 @@ struct Lab: AsyncParsableCommand {
     /// Refuses while an engine is running there.
     ///
     /// Its run would fail without the hosts, and its journal would be removed with the directory.
-    static func requireNoEngine(in folder: String) async throws {
-        let store = "\(folder)/store"
-        guard let process = await StoreStatus.of(folder: store).engine else {
+    static func requireNoEngine(in directory: String) async throws {
+        let store = "\(directory)/store"
+        guard let process = await StoreStatus.of(directory: store).engine else {
             return
         }
-        Terminal.say("the lab was not stopped, because process \(process) is executing a run on it")
-        Terminal.say("help: stop it with Ctrl-C in its terminal, or run: kill \(process)")
+        Terminal.printMessage("the lab was not stopped, because process \(process) is executing a run on it")
+        Terminal.printMessage("help: stop it with Ctrl-C in its terminal, or run: kill \(process)")
         throw ExitCode.askedWrongly
     }
 }
@@ -92,7 +92,7 @@ struct Lab: AsyncParsableCommand {
 struct LabUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "up", abstract: "Start the lab.")
 
-    @OptionGroup var folder: Lab.DirectoryOption
+    @OptionGroup var directory: Lab.DirectoryOption
 
     @Option(parsing: .unconditional, help: "The number of ZooKeeper members: 3 or 5.")
     var members = 3
@@ -104,15 +104,15 @@ struct LabUp: AsyncParsableCommand {
 
     func run() async throws {
         let executable = try ExecutablePath.own()
-        var options = LabOptions(folder: self.folder.folder, standInCommand: [executable, "lab", "stand-in"])
+        var options = LabOptions(directory: self.directory.directory, standInCommand: [executable, "lab", "stand-in"])
         options.members = self.members
         options.brokers = self.brokers
         options.kafka = self.kafka.setup
         let ready = options
-        let cluster = try await Lab.reporting { try await LabCluster.up(ready) { Terminal.say($0) } }
+        let cluster = try await Lab.reporting { try await LabCluster.up(ready) { Terminal.printMessage($0) } }
         let status = try await Lab.reporting { try await cluster.status() }
         Terminal.output(status.text)
-        Terminal.say("configuration: \(cluster.configurationPath)")
+        Terminal.printMessage("configuration: \(cluster.configurationPath)")
     }
 }
 
@@ -122,19 +122,19 @@ struct LabStatusCommand: AsyncParsableCommand {
         abstract: "Show the lab's processes, quorum and replication."
     )
 
-    @OptionGroup var folder: Lab.DirectoryOption
+    @OptionGroup var directory: Lab.DirectoryOption
 
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
     func run() async throws {
-        let status = try await Lab.reporting { try await LabCluster.open(self.folder.folder).status() }
+        let status = try await Lab.reporting { try await LabCluster.open(self.directory.directory).status() }
         switch self.format {
         case .text: Terminal.output(status.text)
         case .json: Terminal.output(status.json)
         }
         if !status.isHealthy {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 }
@@ -153,11 +153,11 @@ struct LabBreak: AsyncParsableCommand {
     @Option(help: "A member or broker to break instead of the default ones. Repeatable.")
     var member: [String] = []
 
-    @OptionGroup var folder: Lab.DirectoryOption
+    @OptionGroup var directory: Lab.DirectoryOption
 
     func run() async throws {
         let done = try await Lab.reporting {
-            try await LabCluster.open(self.folder.folder).breakNow(
+            try await LabCluster.open(self.directory.directory).breakNow(
                 self.mode,
                 members: self.member.isEmpty ? nil : self.member
             )
@@ -178,10 +178,10 @@ struct LabHeal: AsyncParsableCommand {
         abstract: "Repair the lab without a runbook: resume frozen processes and start stopped ones."
     )
 
-    @OptionGroup var folder: Lab.DirectoryOption
+    @OptionGroup var directory: Lab.DirectoryOption
 
     func run() async throws {
-        let done = try await Lab.reporting { try await LabCluster.open(self.folder.folder).heal() }
+        let done = try await Lab.reporting { try await LabCluster.open(self.directory.directory).heal() }
         for act in done.acts {
             Terminal.output(act)
         }
@@ -194,14 +194,14 @@ struct LabDown: AsyncParsableCommand {
         abstract: "Stop the lab's processes and delete its directory."
     )
 
-    @OptionGroup var folder: Lab.DirectoryOption
+    @OptionGroup var directory: Lab.DirectoryOption
 
     func run() async throws {
-        try await Lab.requireNoEngine(in: self.folder.folder)
+        try await Lab.requireNoEngine(in: self.directory.directory)
         let wasThere = try await Lab.reporting {
-            try await LabCluster.down(folder: self.folder.folder) { Terminal.say($0) }
+            try await LabCluster.down(directory: self.directory.directory) { Terminal.printMessage($0) }
         }
-        Terminal.say(wasThere ? "down" : "there is no lab in \(self.folder.folder)")
+        Terminal.printMessage(wasThere ? "down" : "there is no lab in \(self.directory.directory)")
     }
 }
 
@@ -210,7 +210,7 @@ enum ExecutablePath {
         var buffer = [CChar](repeating: 0, count: 4_096)
         let count = readlink("/proc/self/exe", &buffer, buffer.count - 1)
         guard count > 0 else {
-            Terminal.say("/proc/self/exe cannot be read; is /proc mounted?")
+            Terminal.printMessage("/proc/self/exe cannot be read; is /proc mounted?")
             throw ExitCode.weFailed
         }
         return String(decoding: buffer.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self)

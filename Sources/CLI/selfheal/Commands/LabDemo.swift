@@ -42,7 +42,7 @@ struct LabDemo: AsyncParsableCommand {
 
     @OptionGroup(title: "Kafka, for the story 'cascade'") var kafka: Lab.KafkaOptions
 
-    @OptionGroup var folder: Lab.DirectoryOption
+    @OptionGroup var directory: Lab.DirectoryOption
 
     @Flag(help: "Stop the lab afterwards and delete its journal.")
     var takeDown = false
@@ -70,7 +70,7 @@ struct LabDemo: AsyncParsableCommand {
         let cluster = try await self.up()
         let before = try await Lab.reporting { try await cluster.status() }
         Self.title("The cluster before the fault")
-        Terminal.say(before.text)
+        Terminal.printMessage(before.text)
         let configuration = try ConfigurationOption.parse(["--config", cluster.configurationPath]).load()
         Self.title("Starting the daemon")
         let watch = try await DemoDaemon.start(configuration, self.watched(plan, in: cluster))
@@ -80,7 +80,7 @@ struct LabDemo: AsyncParsableCommand {
         Self.title("Injecting a fault that \(mode.summary)")
         let broken = try await Lab.reporting { try await cluster.breakNow(mode) }
         for act in broken.acts {
-            Terminal.say(act)
+            Terminal.printMessage(act)
         }
         let clock = WallTime()
         Self.title("The daemon detects the fault, confirms it, requests approval and repairs it")
@@ -91,7 +91,7 @@ struct LabDemo: AsyncParsableCommand {
         await watch.end()
         let after = try await Lab.reporting { try await cluster.status() }
         Self.title("The cluster after the repair")
-        Terminal.say(after.text)
+        Terminal.printMessage(after.text)
         try await self.summarize(run, configuration, broken, before, after, noticed: noticed, healed: healed)
         var lost = 0
         if self.kafka.kafka != nil {
@@ -102,17 +102,18 @@ struct LabDemo: AsyncParsableCommand {
         }
         if self.takeDown {
             try await self.down()
-            Terminal.say("\nStopping the lab and deleting its journal.")
+            Terminal.printMessage("\nStopping the lab and deleting its journal.")
         } else {
-            let place = self.folder.folder == LabOptions.defaultFolder ? "" : " --folder \(self.folder.folder)"
-            Terminal.say("\nThe journal:  selfheal show \(run) --config \(cluster.configurationPath)")
-            Terminal.say(
+            let place =
+                self.directory.directory == LabOptions.defaultDirectory ? "" : " --folder \(self.directory.directory)"
+            Terminal.printMessage("\nThe journal:  selfheal show \(run) --config \(cluster.configurationPath)")
+            Terminal.printMessage(
                 "The lab is still running, so you can explore it. 'selfheal lab down\(place)' stops it and "
                     + "deletes its journal."
             )
         }
         guard after.isHealthy, lost == 0 else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 
@@ -131,32 +132,32 @@ struct LabDemo: AsyncParsableCommand {
             // A wrong path must not cost the user the lab that is running.
             _ = try await Lab.reporting { try KafkaDistribution.check(home, for: setup.mode) }
         }
-        try await Lab.requireNoEngine(in: self.folder.folder)
-        if access("\(self.folder.folder)/selfheal.yaml", F_OK) == 0 {
-            Terminal.say("Removing the existing lab and its journal first.")
+        try await Lab.requireNoEngine(in: self.directory.directory)
+        if access("\(self.directory.directory)/selfheal.yaml", F_OK) == 0 {
+            Terminal.printMessage("Removing the existing lab and its journal first.")
         }
         try await self.down()
         var options = LabOptions(
-            folder: self.folder.folder,
+            directory: self.directory.directory,
             standInCommand: [try ExecutablePath.own(), "lab", "stand-in"]
         )
         options.kafka = setup
-        return try await Lab.reporting { try await LabCluster.up(options) { Terminal.say($0) } }
+        return try await Lab.reporting { try await LabCluster.up(options) { Terminal.printMessage($0) } }
     }
 
     private func down() async throws {
-        _ = try await Lab.reporting { try await LabCluster.down(folder: self.folder.folder) { _ in } }
+        _ = try await Lab.reporting { try await LabCluster.down(directory: self.directory.directory) { _ in } }
     }
 
     /// Returns the runbook with shorter waits that suit the lab.
     private func watched(_ plan: Plan, in cluster: LabCluster) throws -> Daemon.Runbook {
         let settings = [
             "settle_time=2s", "broker_pause=500ms", "inter_recovery_delay=2s",
-            "backup_folder=\(cluster.folder)/backups",
+            "backup_folder=\(cluster.directory)/backups",
         ]
         let known = settings.filter { text in plan.parameters.contains { text.hasPrefix($0.name + "=") } }
         if self.story == .cascade {
-            Terminal.say("The demo shortens the runbook's waits: \(known.joined(separator: ", ")).")
+            Terminal.printMessage("The demo shortens the runbook's waits: \(known.joined(separator: ", ")).")
         }
         return Daemon.Runbook(
             plan: plan,
@@ -172,13 +173,13 @@ struct LabDemo: AsyncParsableCommand {
         }
         // The user at the terminal gives one approval. Demo users give the others, or all if there is no terminal.
         let isInteractive = Terminal.isInteractive
-        let voices = isInteractive ? ["dana"] : ["dana", "lin"]
-        Terminal.say(
+        let demoApprovers = isInteractive ? ["dana"] : ["dana", "lin"]
+        Terminal.printMessage(
             isInteractive
                 ? "you will be asked to approve; if two approvals are needed, the demo user dana gives the second"
-                : "there is no terminal, so the demo users \(voices.joined(separator: " and ")) approve"
+                : "there is no terminal, so the demo users \(demoApprovers.joined(separator: " and ")) approve"
         )
-        let voters = watch.engine.approve(run, as: voices, asPersonSits: isInteractive)
+        let voters = watch.engine.approve(run, as: demoApprovers, hasInteractiveUser: isInteractive)
         let asking = TerminalApprovals(engine: watch.engine, run: run).start()
         defer {
             voters.cancel()
@@ -204,24 +205,26 @@ struct LabDemo: AsyncParsableCommand {
         }
         let story = RunReport(binding: binding, events: events)
         Self.title("Summary")
-        Terminal.say("Fault:         \(broken.acts.joined(separator: "; "))")
-        Terminal.say("Detected:      \(noticed.rounded) after the fault; repaired \(healed.rounded) after it")
-        Terminal.say("Before:        \(before.sentence)")
-        Terminal.say("After:         \(after.sentence)")
-        Terminal.say("Steps:")
+        Terminal.printMessage("Fault:         \(broken.acts.joined(separator: "; "))")
+        Terminal.printMessage("Detected:      \(noticed.rounded) after the fault; repaired \(healed.rounded) after it")
+        Terminal.printMessage("Before:        \(before.sentence)")
+        Terminal.printMessage("After:         \(after.sentence)")
+        Terminal.printMessage("Steps:")
         for step in story.steps {
-            Terminal.say("  \(step)")
+            Terminal.printMessage("  \(step)")
         }
         let votes = story.votes
-        Terminal.say("Approved by:   \(votes.isEmpty ? "no approval was needed" : votes.joined(separator: ", "))")
-        Terminal.say("Sent to hosts:")
+        Terminal.printMessage(
+            "Approved by:   \(votes.isEmpty ? "no approval was needed" : votes.joined(separator: ", "))"
+        )
+        Terminal.printMessage("Sent to hosts:")
         for command in story.commands {
-            Terminal.say("  \(command)")
+            Terminal.printMessage("  \(command)")
         }
     }
 
     private static func title(_ text: String) {
-        Terminal.say("\n── \(text) ──")
+        Terminal.printMessage("\n── \(text) ──")
     }
 }
 
@@ -237,7 +240,7 @@ struct WallTime {
 extension RunReport {
     /// Each step with its outcome and time.
     var steps: [String] {
-        self.toldLines.compactMap { line in
+        self.reportLines.compactMap { line in
             line.hasPrefix("✓ ") || line.hasPrefix("✗ ") ? line : nil
         }
     }
@@ -264,7 +267,7 @@ extension RunReport {
         self.chapters.flatMap(\.effects)
     }
 
-    private var toldLines: [String] {
+    private var reportLines: [String] {
         var timeline = Timeline(of: self.run)
         return self.chapters.flatMap { chapter in
             timeline.lines(for: chapter.event).map(\.text)

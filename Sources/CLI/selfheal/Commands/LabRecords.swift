@@ -11,7 +11,7 @@ struct LabRecords: AsyncParsableCommand {
         discussion: "Needs a lab with real brokers. The exit status is 1 if an acknowledged record is lost."
     )
 
-    @OptionGroup var folder: Lab.DirectoryOption
+    @OptionGroup var directory: Lab.DirectoryOption
 
     @Option(help: ArgumentHelp("Count acknowledgements and pauses from this Unix time on.", valueName: "seconds"))
     var since: UInt32?
@@ -21,7 +21,7 @@ struct LabRecords: AsyncParsableCommand {
 
     func run() async throws {
         let writes = try await Lab.reporting {
-            try await LabCluster.open(self.folder.folder).auditWrites(since: self.since)
+            try await LabCluster.open(self.directory.directory).auditWrites(since: self.since)
         }
         switch self.format {
         case .text:
@@ -33,7 +33,7 @@ struct LabRecords: AsyncParsableCommand {
             )
         }
         if writes.lost > 0 {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 }

@@ -46,7 +46,7 @@ struct LabStandIn: ParsableCommand {
         var setting = StandInSetting(
             id: self.id,
             clusterID: self.cluster,
-            folder: self.hall,
+            directory: self.hall,
             places: try Self.places(self.broker, option: "--broker")
         )
         setting.voters = try Self.places(self.voter, option: "--voter")
@@ -62,7 +62,7 @@ struct LabStandIn: ParsableCommand {
         do throws(BrokerRegistry.Refusal) {
             try StandInProcess.run(setting)
         } catch {
-            Terminal.say(error.description)
+            Terminal.printMessage(error.description)
             throw ExitCode.weFailed
         }
     }

@@ -39,7 +39,7 @@ struct Logs: AsyncParsableCommand {
     func run() async throws {
         let configuration = try self.configuration.loadForStore()
         let text = LogText(format: self.format, usesColour: Terminal.usesColour(on: STDOUT_FILENO))
-        let line = OperatorClient(configuration: configuration) { Terminal.say($0) }
+        let line = OperatorClient(configuration: configuration) { Terminal.printMessage($0) }
         do throws(EngineError) {
             try await line.readLog(LogRequest(logLines: self.lines, isFollowing: self.follow)) { json in
                 if let entry = LogEntry(json: json) {
@@ -47,8 +47,8 @@ struct Logs: AsyncParsableCommand {
                 }
             }
         } catch {
-            Terminal.say(error.message)
-            throw error.isAnswer ? ExitCode.answerIsNo : ExitCode.weFailed
+            Terminal.printMessage(error.message)
+            throw error.isAnswer ? ExitCode.negativeResult : ExitCode.weFailed
         }
     }
 }

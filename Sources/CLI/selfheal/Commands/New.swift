@@ -20,32 +20,32 @@ struct New: ParsableCommand {
     @Option(help: "The kind of runbook.")
     var kind = Skeleton.Kind.repair
 
-    @Option(help: "The directory for the new file.")
-    var folder = "."
+    @Option(name: .customLong("folder"), help: "The directory for the new file.")
+    var directory = "."
 
     func run() throws {
         guard !["null", "true", "false"].contains(self.name) else {
-            Terminal.say("YAML does not read '\(self.name)' as a name; choose another name")
+            Terminal.printMessage("YAML does not read '\(self.name)' as a name; choose another name")
             throw ExitCode.askedWrongly
         }
         guard Naming.isRunbookName(self.name) else {
-            Terminal.say(
+            Terminal.printMessage(
                 "'\(self.name)' is not a valid name: start with a letter a-z, then use a-z, 0-9, '_' and '-'"
             )
             throw ExitCode.askedWrongly
         }
-        let path = self.folder == "." ? "\(self.name).yaml" : "\(self.folder)/\(self.name).yaml"
+        let path = self.directory == "." ? "\(self.name).yaml" : "\(self.directory)/\(self.name).yaml"
         // Never overwrite an existing file, even if two processes race.
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else {
             let reason = errno == EEXIST ? "it already exists" : String(cString: strerror(errno)).lowercased()
-            Terminal.say("\(path) was not written: \(reason)")
-            throw ExitCode.answerIsNo
+            Terminal.printMessage("\(path) was not written: \(reason)")
+            throw ExitCode.negativeResult
         }
         defer { close(descriptor) }
         Terminal.write(Skeleton.text(self.name, self.kind), to: descriptor)
         Terminal.output(path)
-        Terminal.say("next: add your roles and services to it, then run 'selfheal check \(path)'")
+        Terminal.printMessage("next: add your roles and services to it, then run 'selfheal check \(path)'")
     }
 }
 

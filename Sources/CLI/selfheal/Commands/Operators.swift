@@ -13,25 +13,25 @@ enum OperatorOptions {
     static func send(
         _ request: OperatorRequest,
         _ option: ConfigurationOption,
-        evenIfWrong isBrake: Bool = false
+        evenIfWrong toleratesErrors: Bool = false
     ) async throws {
-        try await self.send(option, isBrake) { line throws(EngineError) in try await line.send(request) }
+        try await self.send(option, toleratesErrors) { line throws(EngineError) in try await line.send(request) }
     }
 
     static func send(
         _ request: DaemonRequest,
         _ option: ConfigurationOption,
-        evenIfWrong isBrake: Bool = false
+        evenIfWrong toleratesErrors: Bool = false
     ) async throws {
-        try await self.send(option, isBrake) { line throws(EngineError) in try await line.send(request) }
+        try await self.send(option, toleratesErrors) { line throws(EngineError) in try await line.send(request) }
     }
 
     private static func send(
         _ option: ConfigurationOption,
-        _ isBrake: Bool,
+        _ toleratesErrors: Bool,
         _ ask: (OperatorClient) async throws(EngineError) -> OperatorAnswer
     ) async throws {
-        let configuration = try isBrake ? option.loadForStore() : option.loadForOperator()
+        let configuration = try toleratesErrors ? option.loadForStore() : option.loadForOperator()
         Terminal.output(try await self.answer(configuration, ask).text.printableLines)
     }
 
@@ -43,18 +43,18 @@ enum OperatorOptions {
         _ ask: (OperatorClient) async throws(EngineError) -> OperatorAnswer
     ) async throws -> OperatorAnswer {
         do throws(EngineError) {
-            let answer = try await ask(OperatorClient(configuration: configuration) { Terminal.say($0) })
+            let answer = try await ask(OperatorClient(configuration: configuration) { Terminal.printMessage($0) })
             guard answer.isDone else {
-                Terminal.say(answer.text)
+                Terminal.printMessage(answer.text)
                 throw EngineError("")
             }
             return answer
         } catch {
             guard !error.message.isEmpty else {
-                throw ExitCode.answerIsNo
+                throw ExitCode.negativeResult
             }
-            Terminal.say(error.message)
-            throw error.isAnswer ? ExitCode.answerIsNo : ExitCode.weFailed
+            Terminal.printMessage(error.message)
+            throw error.isAnswer ? ExitCode.negativeResult : ExitCode.weFailed
         }
     }
 }

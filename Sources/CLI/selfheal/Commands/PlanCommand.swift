@@ -94,7 +94,7 @@ struct PlanCommand: AsyncParsableCommand {
         let dominating = preview.dominating.map { ", mostly in '\($0)'" } ?? ""
         let why = plan.deadline.map { $0 < preview.worst ? " (its deadline is \($0))" : "" } ?? ""
         Terminal.output("best time: \(preview.shortest), if nothing goes wrong")
-        Terminal.output("worst time: " + (preview.boundlessText ?? "\(preview.longest)\(why)\(dominating)"))
+        Terminal.output("worst time: " + (preview.unboundedReason ?? "\(preview.longest)\(why)\(dominating)"))
     }
 }
 
@@ -135,7 +135,7 @@ extension PlanCommand {
     ) -> Excess? {
         for isCertain in [true, false] {
             var touched: Set<NodeName> = []
-            for step in preview.steps where step.state.action.acting?.effect.changesTheWorld ?? false {
+            for step in preview.steps where step.state.action.acting?.effect.isMutating ?? false {
                 if case .computed = step.targets, isCertain {
                     continue
                 }
@@ -157,7 +157,7 @@ extension PlanPreview.Step {
         switch self.state.action {
         case .run, .request:
             let kind = self.state.action.acting?.effect ?? .changes
-            effect = kind.changesTheWorld ? "  CHANGES: \(kind.rawValue)" : "  reads"
+            effect = kind.isMutating ? "  CHANGES: \(kind.rawValue)" : "  reads"
         case .probe, .wait: effect = "  reads"
         case .call(let action): effect = "  of \(action.runbook)"
         case .parallel(let action):

@@ -153,7 +153,7 @@ struct ProbeCommand: AsyncParsableCommand {
             prober = try SocketProber()
             client = try SSHClient()
         } catch {
-            Terminal.say("\(error)")
+            Terminal.printMessage("\(error)")
             throw ExitCode.weFailed
         }
         let transfer = CurlTransfer()
@@ -163,7 +163,7 @@ struct ProbeCommand: AsyncParsableCommand {
             client: client,
             transfer: transfer,
             observationTimeout: timeout,
-            requests: RequestLedger(storeFolder: configuration.storeFolder),
+            requests: RequestLedger(storeDirectory: configuration.storeDirectory),
             secrets: configuration.secrets
         )
         let reports: [ProbeReport]
@@ -180,7 +180,7 @@ struct ProbeCommand: AsyncParsableCommand {
         self.show(reports)
         let word = self.kind.isMonitors ? "serving" : "answered"
         if !reports.allSatisfy({ $0.facts[word] == .bool(true) }) {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 
@@ -197,7 +197,7 @@ struct ProbeCommand: AsyncParsableCommand {
                 reports.append(ProbeReport(target: node, facts: ["problem": .string(problem)]))
             }
             for monitor in inventory[node]?.allMonitors ?? [] {
-                var report = await runner.look(at: node, by: monitor.name, in: inventory)
+                var report = await runner.healthCheck(at: node, by: monitor.name, in: inventory)
                 report.facts["monitor"] = .string(monitor.title)
                 reports.append(report)
             }
@@ -293,8 +293,8 @@ struct ProbeCommand: AsyncParsableCommand {
             }
             guard !found.isEmpty else {
                 let known = isRole ? Set(inventory.nodes.flatMap(\.roles)).sorted() : inventory.nodes.map(\.name.text)
-                Terminal.say("the configuration has no \(isRole ? "node with the role" : "node") '\(word)'")
-                Terminal.say("help: available: \(known.joined(separator: ", "))")
+                Terminal.printMessage("the configuration has no \(isRole ? "node with the role" : "node") '\(word)'")
+                Terminal.printMessage("help: available: \(known.joined(separator: ", "))")
                 throw ExitCode.askedWrongly
             }
             names += found.map(\.name).filter { !names.contains($0) }

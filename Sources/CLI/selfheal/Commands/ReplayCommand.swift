@@ -62,25 +62,27 @@ struct ReplayCommand: AsyncParsableCommand {
         guard let plan else {
             Terminal.output(self.format == .json ? replay.json.prettyText : replay.text(isBrief: self.brief))
             guard replay.isSame else {
-                throw ExitCode.answerIsNo
+                throw ExitCode.negativeResult
             }
             return
         }
         guard replay.isSame else {
-            Terminal.say("run \(recording.binding.run) cannot be replayed against another runbook: \(replay.verdict)")
-            throw ExitCode.answerIsNo
+            Terminal.printMessage(
+                "run \(recording.binding.run) cannot be replayed against another runbook: \(replay.verdict)"
+            )
+            throw ExitCode.negativeResult
         }
         let given = try ParameterValues.read(self.parameters, for: plan, carrying: recording.binding)
         do {
             let changed = try ChangedReplay(recording, with: plan, parameters: given)
             Terminal.output(self.format == .json ? changed.json.prettyText : changed.text(isBrief: self.brief))
-            guard changed.parting == nil else {
-                throw ExitCode.answerIsNo
+            guard changed.divergence == nil else {
+                throw ExitCode.negativeResult
             }
         } catch let error as ExitCode {
             throw error
         } catch {
-            Terminal.say(EngineError(describing: error).message)
+            Terminal.printMessage(EngineError(describing: error).message)
             throw ExitCode.weFailed
         }
     }
@@ -94,8 +96,8 @@ struct ReplayCommand: AsyncParsableCommand {
             return Recording(binding: binding, events: try await store.events(of: id), outcome: summary.outcome)
         }
         guard !recording.events.isEmpty else {
-            Terminal.say("run \(recording.binding.run) has not started, so there is nothing to replay")
-            throw ExitCode.answerIsNo
+            Terminal.printMessage("run \(recording.binding.run) has not started, so there is nothing to replay")
+            throw ExitCode.negativeResult
         }
         return recording
     }

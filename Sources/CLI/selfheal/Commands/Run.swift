@@ -61,27 +61,29 @@ struct Run: AsyncParsableCommand {
             configuration
         ).binding
         if self.dryRun {
-            await StoreState(configuration: configuration).mentionFreeze()
+            await StoreState(configuration: configuration).printFreezeNotice()
             try await DryRun(
                 binding: binding,
                 configuration: configuration,
                 width: Terminal.width(of: STDERR_FILENO),
                 output: Terminal.output,
-                progress: Terminal.say
+                progress: Terminal.printMessage
             ).run()
             return
         }
-        let handed = RemoteSession(configuration, isQuiet: self.quiet)
-        if let setting = self.configuration.layers.settingOfTheEngine, await handed.isWatched() {
-            Terminal.say("the run was not started: a daemon owns the store and would ignore '--set \(setting)'")
-            Terminal.say("help: put the value in the configuration, which the daemon reloads within a second")
+        let remoteSession = RemoteSession(configuration, isQuiet: self.quiet)
+        if let setting = self.configuration.layers.firstEngineSetting, await remoteSession.isWatched() {
+            Terminal.printMessage(
+                "the run was not started: a daemon owns the store and would ignore '--set \(setting)'"
+            )
+            Terminal.printMessage("help: put the value in the configuration, which the daemon reloads within a second")
             throw ExitCode.askedWrongly
         }
-        try await handed.handOver(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
+        try await remoteSession.submitToDaemon(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
         // No daemon holds the store, so this process becomes its engine.
         let session = try await LiveSession.open(configuration, isQuiet: self.quiet)
         if !self.anyway {
-            try await session.refuseSecond(of: binding.plan.runbook)
+            try await session.refuseIfInterrupted(of: binding.plan.runbook)
         }
         try await session.begin(binding, source: self.file)
         try await session.finish(binding.run, despiteDoubt: self.anyway)
@@ -143,10 +145,10 @@ enum SettingValues {
             }
             values[name] = String(text[text.index(after: equals)...])
         }
-        if let misfit = settled.settle(values).first {
-            let kind = misfit.setting.kind.example
+        if let mismatch = settled.settle(values).first {
+            let kind = mismatch.setting.kind.example
             try ParameterValues.refuse(
-                "'\(misfit.text)' is not a valid value for '\(misfit.setting.name)'; expected \(kind)"
+                "'\(mismatch.text)' is not a valid value for '\(mismatch.setting.name)'; expected \(kind)"
             )
         }
         return settled
@@ -230,7 +232,7 @@ enum ParameterValues {
     }
 
     fileprivate static func refuse(_ text: String) throws -> Never {
-        Terminal.say(text)
+        Terminal.printMessage(text)
         throw ExitCode.askedWrongly
     }
 }

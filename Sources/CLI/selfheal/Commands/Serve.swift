@@ -57,7 +57,7 @@ struct Serve: AsyncParsableCommand {
         do throws(EngineError) {
             engine = try Engine.open(configuration)
         } catch {
-            Terminal.say(error.message)
+            Terminal.printMessage(error.message)
             throw ExitCode.weFailed
         }
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())
@@ -69,7 +69,7 @@ struct Serve: AsyncParsableCommand {
         let daemon = Daemon(
             engine: engine,
             runbooks: runbooks,
-            surroundings: Daemon.Dependencies(
+            dependencies: Daemon.Dependencies(
                 logger: Logger(clock: engine.clock) { log.add($0) },
                 observer: { ServiceObserver(run: $0, log: log) },
                 nextRun: { RunNaming.fresh() },
@@ -85,17 +85,19 @@ struct Serve: AsyncParsableCommand {
                     adopted: { target.adopt(self.logging($0)) }
                 ),
                 giveUp: { reason in
-                    Terminal.say("\(reason); the daemon is exiting, and the next 'selfheal serve' resumes its runs")
+                    Terminal.printMessage(
+                        "\(reason); the daemon is exiting, and the next 'selfheal serve' resumes its runs"
+                    )
                     log.flush(within: .seconds(1))
                     _exit(ExitCode.weFailed.rawValue)
                 }
             )
         )
-        self.sayWhatIsWatched(configuration, runbooks)
+        self.logMonitoredRunbooks(configuration, runbooks)
         do {
             try await daemon.run()
         } catch {
-            Terminal.say(EngineError(describing: error).message)
+            Terminal.printMessage(EngineError(describing: error).message)
             log.flush(within: .seconds(1))
             await engine.close()
             throw ExitCode.weFailed
@@ -114,15 +116,15 @@ struct Serve: AsyncParsableCommand {
         do throws(LogTarget.Failure) {
             try LogTarget.prepare(self.logging(configuration))
         } catch {
-            Terminal.say(error.text)
+            Terminal.printMessage(error.text)
             throw ExitCode.weFailed
         }
     }
 
-    private func sayWhatIsWatched(_ configuration: SelfhealConfiguration, _ runbooks: [Daemon.Runbook]) {
+    private func logMonitoredRunbooks(_ configuration: SelfhealConfiguration, _ runbooks: [Daemon.Runbook]) {
         let nodes = configuration.inventory.nodes.count { $0.monitor != nil }
         let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
-        Terminal.say(
+        Terminal.printMessage(
             "monitoring \(nodes.counted("node")) of \(configuration.inventory.clusterName) every "
                 + "\(configuration.watch.every); watched runbooks: \(names.isEmpty ? "none" : names)"
         )
@@ -131,7 +133,7 @@ struct Serve: AsyncParsableCommand {
     private func rereadOnSignal(_ files: ServiceFiles) -> any DispatchSourceSignal {
         signal(SIGHUP, SIG_IGN)
         let source = DispatchSource.makeSignalSource(signal: SIGHUP)
-        source.setEventHandler { files.lookAgain() }
+        source.setEventHandler { files.requestReload() }
         source.resume()
         return source
     }
@@ -153,14 +155,14 @@ struct Serve: AsyncParsableCommand {
             signal(number, SIG_IGN)
             let source = DispatchSource.makeSignalSource(signal: number)
             source.setEventHandler {
-                manager.say("STOPPING=1")
-                Terminal.say(
+                manager.send("STOPPING=1")
+                Terminal.printMessage(
                     "the daemon is stopping; the next 'selfheal serve' or 'selfheal resume' continues "
                         + "unfinished runs"
                 )
                 let exit: @Sendable (String?) -> Void = { failure in
                     if let failure {
-                        Terminal.say(
+                        Terminal.printMessage(
                             "the store was not checkpointed (\(failure)); keep selfheal.db-wal with selfheal.db"
                         )
                     }

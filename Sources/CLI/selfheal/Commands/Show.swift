@@ -37,23 +37,23 @@ struct Runs: AsyncParsableCommand {
     func run() async throws {
         let configuration = try self.configuration.loadForStore()
         let store = try JournalReader.open(configuration)
-        let standing = StoreState(configuration: configuration)
-        let isDriven = standing.engine != nil
+        let status = StoreState(configuration: configuration)
+        let isDriven = status.engine != nil
         let runs = try await store.reporting { try await $0.runs(.latest(self.limit)) }
         switch self.format {
         case .json:
             Terminal.output(JSON.array(runs.map(\.json)).prettyText)
         case .text:
             guard !runs.isEmpty else {
-                Terminal.say("there are no runs yet")
+                Terminal.printMessage("there are no runs yet")
                 return
             }
-            await standing.mentionFreeze()
+            await status.printFreezeNotice()
             var table = TextTable(["RUN", "RUNBOOK", "STATE", "REQUESTED BY", "STARTED", "TOOK"])
             for run in runs {
                 let started = CalendarText.utc(Instant(milliseconds: run.createdAt))
                 let took = run.took(isDriven: isDriven)
-                table.add([run.id, run.runbook, run.standing(isDriven: isDriven), run.requestedBy, started, took])
+                table.add([run.id, run.runbook, run.status(isDriven: isDriven), run.requestedBy, started, took])
             }
             Terminal.output(table.text)
         }
@@ -91,8 +91,8 @@ struct Show: AsyncParsableCommand {
             return try await store.runs(.latest(1)).first
         }
         guard let summary else {
-            Terminal.say("there are no runs yet")
-            throw ExitCode.answerIsNo
+            Terminal.printMessage("there are no runs yet")
+            throw ExitCode.negativeResult
         }
         let id = RunID(summary.id)
         let (binding, events) = try await store.reporting { store in
@@ -107,17 +107,17 @@ struct Show: AsyncParsableCommand {
             Terminal.output(JSON.object((summary.json.members ?? []) + details).prettyText)
         case .text:
             let isDriven = StoreState(configuration: configuration).engine != nil
-            let manner = RunReport.Manner(
+            let style = RunReport.Manner(
                 isBrief: self.brief,
                 isAbsolute: self.absolute,
                 isDriven: isDriven,
                 width: Terminal.width(of: STDERR_FILENO)
             )
             let requestedAt = Instant(milliseconds: summary.createdAt)
-            Terminal.output(story.text(requestedAt: requestedAt, planDigest: summary.planDigest, manner).printableLines)
+            Terminal.output(story.text(requestedAt: requestedAt, planDigest: summary.planDigest, style).printableLines)
         }
         if let problem = story.problem {
-            Terminal.say("the journal does not match the plan: \(problem)")
+            Terminal.printMessage("the journal does not match the plan: \(problem)")
             throw ExitCode.weFailed
         }
     }
@@ -129,13 +129,13 @@ struct JournalReader {
 
     static func open(_ configuration: SelfhealConfiguration) throws -> JournalReader {
         do throws(StoreError) {
-            return JournalReader(store: try SQLiteStore.open(folder: configuration.storeFolder, mode: .readOnly))
+            return JournalReader(store: try SQLiteStore.open(directory: configuration.storeDirectory, mode: .readOnly))
         } catch {
             if case .noStore = error.code {
-                Terminal.say("there are no runs yet: \(configuration.storeFolder) has no store")
-                throw ExitCode.answerIsNo
+                Terminal.printMessage("there are no runs yet: \(configuration.storeDirectory) has no store")
+                throw ExitCode.negativeResult
             }
-            Terminal.say(error.message)
+            Terminal.printMessage(error.message)
             throw ExitCode.weFailed
         }
     }
@@ -145,13 +145,13 @@ struct JournalReader {
         do {
             return try await body(self.store)
         } catch let error as StoreError {
-            Terminal.say(error.message)
+            Terminal.printMessage(error.message)
             switch error.code {
-            case .unknownRun, .ambiguousRun: throw ExitCode.answerIsNo
+            case .unknownRun, .ambiguousRun: throw ExitCode.negativeResult
             default: throw ExitCode.weFailed
             }
         } catch {
-            Terminal.say(EngineError(describing: error).message)
+            Terminal.printMessage(EngineError(describing: error).message)
             throw ExitCode.weFailed
         }
     }

@@ -36,20 +36,20 @@ extension Simulate {
         if let path = self.svg {
             try self.write(SimulationStatistics.svg([first, second].compactMap { $0 }), to: path)
         }
-        guard [first, second ?? first].allSatisfy({ $0.wellCount == $0.count }) else {
-            throw ExitCode.answerIsNo
+        guard [first, second ?? first].allSatisfy({ $0.successCount == $0.count }) else {
+            throw ExitCode.negativeResult
         }
     }
 
     private func write(_ text: String, to path: String) throws {
         guard let file = fopen(path, "w") else {
-            Terminal.say("'\(path)' cannot be written: \(String(cString: strerror(errno)))")
+            Terminal.printMessage("'\(path)' cannot be written: \(String(cString: strerror(errno)))")
             throw ExitCode.askedWrongly
         }
         let bytes = Array(text.utf8)
         let count = fwrite(bytes, 1, bytes.count, file)
         guard fclose(file) == 0, count == bytes.count else {
-            Terminal.say("'\(path)' could not be written completely: \(String(cString: strerror(errno)))")
+            Terminal.printMessage("'\(path)' could not be written completely: \(String(cString: strerror(errno)))")
             throw ExitCode.weFailed
         }
     }
@@ -67,10 +67,10 @@ extension Simulate {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)
         }
         guard let result else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
         for assumption in result.assumptions {
-            Terminal.say("assumed: \(assumption)")
+            Terminal.printMessage("assumed: \(assumption)")
         }
         let end = self.seed + UInt64(self.runs)
         let parts = stride(from: self.seed, to: end, by: Int(Self.partSize)).map { start in

@@ -93,7 +93,7 @@ struct Simulate: AsyncParsableCommand {
         let document = try self.readScenario()
         let renderer = DiagnosticRenderer(files: [document.file], usesColour: Terminal.usesColour(on: STDERR_FILENO))
         guard let scenario = self.scenario(in: document, renderer) else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
         guard self.runs == 1 else {
             try await self.runMany(plan, scenario, given, renderer)
@@ -106,8 +106,8 @@ struct Simulate: AsyncParsableCommand {
         if !diagnostics.isEmpty {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)
         }
-        guard let result, result.isWell else {
-            throw ExitCode.answerIsNo
+        guard let result, result.isSuccessful else {
+            throw ExitCode.negativeResult
         }
     }
 
@@ -115,7 +115,7 @@ struct Simulate: AsyncParsableCommand {
         var given: [String: String] = [:]
         for text in self.parameters {
             guard let equals = text.firstIndex(of: "="), equals != text.startIndex else {
-                Terminal.say("'--param \(text)' must have the form name=value")
+                Terminal.printMessage("'--param \(text)' must have the form name=value")
                 throw ExitCode.askedWrongly
             }
             given[String(text[..<equals])] = String(text[text.index(after: equals)...])
@@ -126,7 +126,7 @@ struct Simulate: AsyncParsableCommand {
     private func readScenario() throws -> YAMLDocument {
         switch TextFile.read(self.scenario) {
         case .failure(let problem):
-            Terminal.say("'\(self.scenario)' cannot be read: \(problem.reason)")
+            Terminal.printMessage("'\(self.scenario)' cannot be read: \(problem.reason)")
             throw ExitCode.askedWrongly
         case .success(let bytes): return YAMLDocument.parse(path: self.scenario, bytes: bytes)
         }

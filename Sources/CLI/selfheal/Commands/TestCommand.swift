@@ -60,7 +60,7 @@ struct TestCommand: ParsableCommand {
         var watch = try FileWatch(first.watched, andNewOnesEndingIn: TestFiles.ending)
         var last = first
         while true {
-            Terminal.say("\nwatching \(last.watched.count.counted("file")); press Ctrl-C to stop")
+            Terminal.printMessage("\nwatching \(last.watched.count.counted("file")); press Ctrl-C to stop")
             try watch.nextChange()
             files = (try? self.files()) ?? files
             last = self.test(files)
@@ -76,7 +76,7 @@ struct TestCommand: ParsableCommand {
             switch TestFiles.find(path) {
             case .success(let found): files += found.filter { !files.contains($0) }
             case .failure(let problem):
-                Terminal.say("'\(path)' has no tests: \(problem.reason)")
+                Terminal.printMessage("'\(path)' has no tests: \(problem.reason)")
                 throw ExitCode.askedWrongly
             }
         }
@@ -153,12 +153,12 @@ struct TestCommand: ParsableCommand {
 
     private func write(_ text: String, to path: String) -> Bool {
         guard let file = fopen(path, "w") else {
-            Terminal.say("'\(path)' cannot be written: \(String(cString: strerror(errno)).lowercased())")
+            Terminal.printMessage("'\(path)' cannot be written: \(String(cString: strerror(errno)).lowercased())")
             return false
         }
         let isWritten = fputs(text, file) >= 0
         guard fclose(file) == 0, isWritten else {
-            Terminal.say("'\(path)' cannot be written: \(String(cString: strerror(errno)).lowercased())")
+            Terminal.printMessage("'\(path)' cannot be written: \(String(cString: strerror(errno)).lowercased())")
             return false
         }
         return true
@@ -172,12 +172,12 @@ struct TestCommand: ParsableCommand {
             throw ExitCode.askedWrongly
         }
         guard self.only == nil || !round.report.cases.isEmpty else {
-            Terminal.say("no case has '\(self.only ?? "")' in its name")
+            Terminal.printMessage("no case has '\(self.only ?? "")' in its name")
             throw ExitCode.askedWrongly
         }
         let isIncomplete = self.strict && (round.report.neverWalked > 0 || !round.report.refuted.isEmpty)
         guard round.report.failed == 0, !isIncomplete else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 }

@@ -139,7 +139,7 @@ struct Verify: ParsableCommand {
                 assumptions: assumptions
             )
         } catch {
-            Terminal.say("\(error.message)\nhelp: \(error.help)")
+            Terminal.printMessage("\(error.message)\nhelp: \(error.help)")
             throw ExitCode.askedWrongly
         }
         let clock = ContinuousClock()
@@ -152,7 +152,7 @@ struct Verify: ParsableCommand {
         }
         try self.draw(report, plan)
         guard report.isProved else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
     }
 
@@ -337,7 +337,7 @@ struct Verify: ParsableCommand {
     }
 
     private func refuse(_ text: String) throws -> Never {
-        Terminal.say(text)
+        Terminal.printMessage(text)
         throw ExitCode.askedWrongly
     }
 
@@ -348,12 +348,12 @@ struct Verify: ParsableCommand {
             return
         }
         guard let trace = report.firstTrace else {
-            Terminal.say("'\(graph)' was not written, because there is no counterexample")
+            Terminal.printMessage("'\(graph)' was not written, because there is no counterexample")
             return
         }
         let text = MermaidDrawing(of: PlanDrawing(of: plan)).text + "\n" + trace.mermaidClasses + "\n"
         guard let file = fopen(graph, "w") else {
-            Terminal.say("'\(graph)' cannot be written")
+            Terminal.printMessage("'\(graph)' cannot be written")
             throw ExitCode.weFailed
         }
         defer { fclose(file) }

@@ -28,7 +28,7 @@ struct ConfigurationLayersOption: ParsableArguments {
     /// The first overridden key that affects the engine.
     ///
     /// The other keys locate the store or supply values to the run.
-    var settingOfTheEngine: Substring? {
+    var firstEngineSetting: Substring? {
         self.settings.first { !$0.hasPrefix("store.") && !$0.hasPrefix("defaults.") }?.prefix { $0 != "=" }
     }
 
@@ -97,14 +97,16 @@ struct ConfigurationOption: ParsableArguments {
         guard loaded.configuration == nil else {
             return try self.report(loaded).configuration
         }
-        Terminal.say(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
+        Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
         guard let partial = loaded.partial ?? self.namedStore else {
-            Terminal.say(
+            Terminal.printMessage(
                 "no action taken, because the store's location is unknown; give it with '--set store.folder=FOLDER'"
             )
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
-        Terminal.say("the configuration has errors, but this command needs only the store: \(partial.storeFolder)")
+        Terminal.printMessage(
+            "the configuration has errors, but this command needs only the store: \(partial.storeDirectory)"
+        )
         return partial
     }
 
@@ -113,7 +115,11 @@ struct ConfigurationOption: ParsableArguments {
         var sources = ConfigurationSources.here
         sources.settings = self.layers.settings.filter { $0.hasPrefix("store.folder=") }
         let text = SourceFile(path: self.resolvedPath, text: "cluster: { nodes: [{ host: localhost }] }")
-        let loaded = SelfhealConfiguration.load(.parse(text, features: .configuration), from: sources, baseFolder: ".")
+        let loaded = SelfhealConfiguration.load(
+            .parse(text, features: .configuration),
+            from: sources,
+            baseDirectory: "."
+        )
         return sources.settings.isEmpty ? nil : loaded.configuration
     }
 
@@ -137,12 +143,12 @@ struct ConfigurationOption: ParsableArguments {
             return SelfhealConfiguration.load(
                 YAMLDocument.parse(path: self.resolvedPath, bytes: bytes, features: .configuration),
                 from: sources,
-                baseFolder: TextFile.folder(of: self.resolvedPath),
+                baseDirectory: TextFile.directory(of: self.resolvedPath),
                 leavingOutIncompleteChannels: leavingOutIncompleteChannels
             )
         case .failure(let problem):
-            Terminal.say("the configuration '\(self.resolvedPath)' cannot be read: \(problem.reason)")
-            Terminal.say("help: pass one with --config; examples/selfheal.yaml is a starting point")
+            Terminal.printMessage("the configuration '\(self.resolvedPath)' cannot be read: \(problem.reason)")
+            Terminal.printMessage("help: pass one with --config; examples/selfheal.yaml is a starting point")
             throw ExitCode.askedWrongly
         }
     }
@@ -152,10 +158,10 @@ struct ConfigurationOption: ParsableArguments {
         _ loaded: LoadedConfiguration
     ) throws -> (configuration: SelfhealConfiguration, incomplete: [IncompleteChannel]) {
         if !loaded.diagnostics.isEmpty {
-            Terminal.say(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
+            Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
         }
         guard let configuration = loaded.configuration else {
-            throw ExitCode.answerIsNo
+            throw ExitCode.negativeResult
         }
         return (configuration, loaded.incomplete)
     }

@@ -26,14 +26,14 @@ final class Interrupts: @unchecked Sendable {
             let reached = Interrupts()
             source.setEventHandler {
                 guard number == SIGINT, reached.next() == 1 else {
-                    Terminal.say("\n\(leave())")
+                    Terminal.printMessage("\n\(leave())")
                     // Avoid `exit`, which would tear down state that other threads are using. The journal is already on
                     // disk.
                     _exit(130)
                 }
                 // A user who cancels will not answer the prompt.
                 Terminal.endPrompt()
-                Task { Terminal.say("\n\(await cancel())") }
+                Task { Terminal.printMessage("\n\(await cancel())") }
             }
             source.resume()
             return source

@@ -25,9 +25,9 @@ struct LiveSession {
         do throws(EngineError) {
             return LiveSession(engine: try Engine.open(configuration), printer: ProgressPrinter(isQuiet: isQuiet))
         } catch {
-            Terminal.say(error.message)
+            Terminal.printMessage(error.message)
             if error.isHeld {
-                Terminal.say("help: \(await StoreState(configuration: configuration).holder())")
+                Terminal.printMessage("help: \(await StoreState(configuration: configuration).holder())")
             }
             throw ExitCode.weFailed
         }
@@ -36,7 +36,7 @@ struct LiveSession {
     /// Refuses to start a runbook that has an interrupted run.
     ///
     /// That run may have commands in flight, and would later resume from stale state.
-    func refuseSecond(of runbook: String) async throws {
+    func refuseIfInterrupted(of runbook: String) async throws {
         let unfinished: [RunSummary]
         let doubtful: LeftInDoubt?
         do {
@@ -47,21 +47,21 @@ struct LiveSession {
         }
         for other in unfinished where other.runbook != runbook {
             let what = "run \(other.id) of '\(other.runbook)' was interrupted"
-            Terminal.say("\(what); continue it with 'selfheal resume \(other.id)'")
+            Terminal.printMessage("\(what); continue it with 'selfheal resume \(other.id)'")
         }
         let others = unfinished.filter { $0.runbook == runbook }
         guard let first = others.first else {
             guard let doubtful else {
                 return
             }
-            Terminal.say(doubtful.text)
-            Terminal.say("help: use --force to start another run anyway")
+            Terminal.printMessage(doubtful.text)
+            Terminal.printMessage("help: use --force to start another run anyway")
             await self.engine.close()
             throw ExitCode.askedWrongly
         }
         let ids = others.map(\.id).joined(separator: ", ")
-        Terminal.say("'\(runbook)' has unfinished runs: \(ids)")
-        Terminal.say(
+        Terminal.printMessage("'\(runbook)' has unfinished runs: \(ids)")
+        Terminal.printMessage(
             "help: continue with 'selfheal resume \(first.id)', stop with 'selfheal cancel \(first.id)', or "
                 + "use --force to start another run anyway"
         )
@@ -75,7 +75,7 @@ struct LiveSession {
         } catch {
             try await self.fail(error)
         }
-        Terminal.say("run \(binding.run): \(binding.plan.title)")
+        Terminal.printMessage("run \(binding.run): \(binding.plan.title)")
     }
 
     /// Returns the named run, or else the only unfinished run.
@@ -87,23 +87,23 @@ struct LiveSession {
             let unfinished = try await self.engine.unfinished()
             switch unfinished.count {
             case 1: return RunID(unfinished[0].id)
-            case 0: Terminal.say("there is no unfinished run to resume")
+            case 0: Terminal.printMessage("there is no unfinished run to resume")
             default:
                 let ids = unfinished.map(\.id).joined(separator: ", ")
-                Terminal.say("several runs are unfinished; name one of \(ids)")
+                Terminal.printMessage("several runs are unfinished; name one of \(ids)")
             }
         } catch {
             try await self.fail(error)
         }
         await self.engine.close()
-        throw ExitCode.answerIsNo
+        throw ExitCode.negativeResult
     }
 
     /// Drives the run to its end and exits with its status.
     ///
     /// With `despiteDoubt`, the run starts even if an earlier run left a step in doubt.
     func finish(_ run: RunID, despiteDoubt: Bool = false) async throws {
-        await StoreState(configuration: self.engine.configuration).mentionFreeze()
+        await StoreState(configuration: self.engine.configuration).printFreezeNotice()
         let interrupts = self.listenForInterrupts(run)
         let asking = TerminalApprovals(engine: self.engine, run: run).start()
         defer {
@@ -121,26 +121,28 @@ struct LiveSession {
             let left = try await self.engine.doubts(leftBy: run)
             await self.engine.close()
             Terminal.output("\(run) \(outcome.rawValue)")
-            Terminal.say("for details: selfheal show \(run)")
+            Terminal.printMessage("for details: selfheal show \(run)")
             if let left {
-                Terminal.say(left.text)
+                Terminal.printMessage(left.text)
             }
             if outcome != .succeeded, outcome != .notNeeded {
-                throw ExitCode.answerIsNo
+                throw ExitCode.negativeResult
             }
         } catch let code as ExitCode {
             throw code
         } catch {
-            Terminal.say("run \(run) was interrupted; fix the cause, then continue it with 'selfheal resume \(run)'")
+            Terminal.printMessage(
+                "run \(run) was interrupted; fix the cause, then continue it with 'selfheal resume \(run)'"
+            )
             try await self.fail(error)
         }
     }
 
     private func fail(_ error: any Error) async throws -> Never {
         let described = EngineError(describing: error)
-        Terminal.say(described.message)
+        Terminal.printMessage(described.message)
         await self.engine.close()
-        throw described.isAnswer ? ExitCode.answerIsNo : ExitCode.weFailed
+        throw described.isAnswer ? ExitCode.negativeResult : ExitCode.weFailed
     }
 
     /// Installs the signal handlers.

@@ -25,7 +25,7 @@ final class LogTarget: Sendable {
         guard let path = settings.file else {
             return
         }
-        mkdir(TextFile.folder(of: path), 0o750)
+        mkdir(TextFile.directory(of: path), 0o750)
         guard let file = self.open(path) else {
             throw Failure(text: "the log cannot be written to '\(path)': \(String(cString: strerror(errno)))")
         }
@@ -38,11 +38,11 @@ final class LogTarget: Sendable {
 
     func write(_ entries: [LogEntry]) {
         let settings = self.settings.withLock { $0 }
-        let look = LogText(
+        let formatter = LogText(
             format: settings.format,
             usesColour: settings.file == nil && Terminal.usesColour(on: STDOUT_FILENO)
         )
-        let text = entries.filter { settings.level.admits($0.level) }.map { look.line(for: $0) + "\n" }.joined()
+        let text = entries.filter { settings.level.admits($0.level) }.map { formatter.line(for: $0) + "\n" }.joined()
         guard let path = settings.file else {
             Terminal.write(text, to: STDOUT_FILENO)
             return

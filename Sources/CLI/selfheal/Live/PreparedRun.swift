@@ -34,7 +34,7 @@ struct PreparedRun {
     ) throws -> PreparedRun {
         let loaded = RunbookFile.load(path)
         guard let written = loaded.plan else {
-            Terminal.say(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
+            Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
             throw loaded.failure
         }
         let plan = try self.settle(written, by: configuration)
@@ -48,8 +48,8 @@ struct PreparedRun {
             secrets: try secretFiles.flatMap { try ParameterValues.secrets(parameters, files: $0, for: plan) }
         )
         let preview = PlanPreview(of: binding)
-        let misfits = RunbookFit.misfits(preview, of: binding, in: loaded, configuration, incomplete: incomplete)
-        try self.expectNone(misfits, in: loaded)
+        let mismatches = RunbookFit.mismatches(preview, of: binding, in: loaded, configuration, incomplete: incomplete)
+        try self.expectNone(mismatches, in: loaded)
         return PreparedRun(binding: binding, preview: preview)
     }
 
@@ -64,10 +64,10 @@ struct PreparedRun {
                 return SourceFile(path: path, text: String(decoding: bytes, as: UTF8.self))
             }
             let usesColour = Terminal.usesColour(on: STDERR_FILENO)
-            Terminal.say(DiagnosticRenderer(files: files, usesColour: usesColour).render(settled.diagnostics))
+            Terminal.printMessage(DiagnosticRenderer(files: files, usesColour: usesColour).render(settled.diagnostics))
         }
         guard !settled.diagnostics.hasErrors else {
-            Terminal.say("the run was not started")
+            Terminal.printMessage("the run was not started")
             throw ExitCode.askedWrongly
         }
         return settled.plan
@@ -76,14 +76,14 @@ struct PreparedRun {
     /// Runs the preflight checks for a plan that is not being started.
     ///
     /// If any fails, prints all problems and exits with status 2.
-    static func expectFit(
+    static func requirePreflight(
         of plan: Plan,
         in runbook: RunbookFile,
         requestedBy requester: PersonName,
         _ configuration: SelfhealConfiguration
     ) throws {
         try self.expectNone(
-            RunbookFit.misfits(of: plan, in: runbook, requestedBy: requester, configuration),
+            RunbookFit.mismatches(of: plan, in: runbook, requestedBy: requester, configuration),
             in: runbook
         )
     }
@@ -91,10 +91,10 @@ struct PreparedRun {
     private static func expectNone(_ diagnostics: [Diagnostic], in runbook: RunbookFile) throws {
         if !diagnostics.isEmpty {
             let usesColour = Terminal.usesColour(on: STDERR_FILENO)
-            Terminal.say(DiagnosticRenderer(files: runbook.files, usesColour: usesColour).render(diagnostics))
+            Terminal.printMessage(DiagnosticRenderer(files: runbook.files, usesColour: usesColour).render(diagnostics))
         }
         guard !diagnostics.hasErrors else {
-            Terminal.say("the run was not started")
+            Terminal.printMessage("the run was not started")
             throw ExitCode.askedWrongly
         }
     }

@@ -20,7 +20,7 @@ final class ProgressPrinter: RunObserver {
     /// The maximum displayed length of a line.
     ///
     /// A command may print megabytes without a newline.
-    private static let longestLine = 4_096
+    private static let maxLineLength = 4_096
 
     private let state = Mutex(State())
     private let isQuiet: Bool
@@ -52,14 +52,14 @@ final class ProgressPrinter: RunObserver {
             let text = (state.unfinished[stream] ?? "") + output.text
             var lines = text.split(separator: "\n", omittingEmptySubsequences: false)
             let rest = String(lines.popLast() ?? "")
-            state.unfinished[stream] = rest.isEmpty ? nil : String(rest.suffix(Self.longestLine))
+            state.unfinished[stream] = rest.isEmpty ? nil : String(rest.suffix(Self.maxLineLength))
             return (lines, state.timeline?.target(of: output.effect))
         }
         // Align the text before the bar with the timestamps above it, unless the host name is longer.
         let name = host?.text ?? ""
         let margin = String(repeating: " ", count: max(1, 14 - name.count)) + name
         for line in lines {
-            Terminal.say("\(margin) │ \(line.prefix(Self.longestLine).printable)")
+            Terminal.printMessage("\(margin) │ \(line.prefix(Self.maxLineLength).printable)")
         }
     }
 
@@ -67,9 +67,9 @@ final class ProgressPrinter: RunObserver {
         let texts = self.state.withLock { state in
             var timeline = state.timeline ?? Timeline(of: run, width: Terminal.width(of: STDERR_FILENO))
             state.timeline = nil
-            let told = lines(&timeline)
+            let timelineLines = lines(&timeline)
             state.timeline = timeline
-            return told.map { line in
+            return timelineLines.map { line in
                 let start = state.startedAt ?? line.at
                 state.startedAt = start
                 return self.coloured(line.text(since: start).printableLines, line.weight)
@@ -79,7 +79,7 @@ final class ProgressPrinter: RunObserver {
             return
         }
         for text in texts {
-            Terminal.say(text)
+            Terminal.printMessage(text)
         }
     }
 

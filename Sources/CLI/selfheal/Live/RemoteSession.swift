@@ -26,7 +26,7 @@ final class RemoteSession: Sendable {
 
     init(_ configuration: SelfhealConfiguration, isQuiet: Bool) {
         self.configuration = configuration
-        self.line = OperatorClient(configuration: configuration) { Terminal.say($0) }
+        self.line = OperatorClient(configuration: configuration) { Terminal.printMessage($0) }
         self.printer = ProgressPrinter(isQuiet: isQuiet)
     }
 
@@ -55,7 +55,7 @@ final class RemoteSession: Sendable {
     /// Returns without doing anything if no daemon is running.
     ///
     /// - Throws: The run's exit status.
-    func handOver(_ binding: RunBinding, source: String, isAnyway: Bool) async throws {
+    func submitToDaemon(_ binding: RunBinding, source: String, isAnyway: Bool) async throws {
         let order = ManualRunOrder(
             plan: binding.plan,
             parameters: binding.parameters,
@@ -63,19 +63,19 @@ final class RemoteSession: Sendable {
             source: source,
             isAnyway: isAnyway
         )
-        var company = ViewerTasks()
-        defer { company.leave() }
+        var viewerTasks = ViewerTasks()
+        defer { viewerTasks.leave() }
         var isTaken = true
         do {
-            let isThere = try await self.line.follow(.carryOut(order)) { news in
-                isTaken = try self.hear(news, &company)
+            let isThere = try await self.line.follow(.carryOut(order)) { update in
+                isTaken = try self.handleUpdate(update, &viewerTasks)
                 return isTaken
             }
             guard isThere, isTaken else {
                 return
             }
             let hint = "'selfheal show \(self.run)'"
-            Terminal.say(
+            Terminal.printMessage(
                 "the daemon stopped sending progress, because this terminal was too slow; run \(self.run) "
                     + "continues, see \(hint)"
             )
@@ -83,21 +83,21 @@ final class RemoteSession: Sendable {
         } catch let code as ExitCode {
             throw code
         } catch {
-            Terminal.say(EngineError(describing: error).message)
+            Terminal.printMessage(EngineError(describing: error).message)
             if self.machine.withLock({ $0 != nil }) {
-                Terminal.say("run \(self.run) is in the store, and the next 'selfheal serve' resumes it")
+                Terminal.printMessage("run \(self.run) is in the store, and the next 'selfheal serve' resumes it")
             }
             throw ExitCode.weFailed
         }
     }
 
     /// Handles an update, and returns whether the engine accepts runs.
-    private func hear(_ news: RunProgress, _ company: inout ViewerTasks) throws -> Bool {
-        switch news {
+    private func handleUpdate(_ update: RunProgress, _ viewerTasks: inout ViewerTasks) throws -> Bool {
+        switch update {
         case .began(let binding, let freeze):
             self.began(binding, freeze)
-            company.interrupts = self.listenForInterrupts(binding.run)
-            company.asking = self.approvals(of: binding.run).start()
+            viewerTasks.interrupts = self.listenForInterrupts(binding.run)
+            viewerTasks.asking = self.approvals(of: binding.run).start()
         case .happened(let kind, let moment, let body):
             try self.happened(EventRecord(kind: kind, at: moment, body: Array(body.utf8)))
         case .printed(let effect, let isError, let text):
@@ -107,17 +107,17 @@ final class RemoteSession: Sendable {
             try self.end(outcome, doubt)
         case .stopped(let reason):
             Terminal.endPrompt()
-            Terminal.say("run \(self.run) was interrupted and needs an operator: \(reason)")
+            Terminal.printMessage("run \(self.run) was interrupted and needs an operator: \(reason)")
             throw ExitCode.weFailed
         case .refused(let refusal):
             guard refusal.kind != .noDaemon else {
                 return false
             }
-            Terminal.say(refusal.text)
+            Terminal.printMessage(refusal.text)
             if let help = refusal.help {
-                Terminal.say("help: \(help)")
+                Terminal.printMessage("help: \(help)")
             }
-            throw refusal.kind == .invalid ? ExitCode.askedWrongly : ExitCode.answerIsNo
+            throw refusal.kind == .invalid ? ExitCode.askedWrongly : ExitCode.negativeResult
         }
         return true
     }
@@ -130,10 +130,12 @@ final class RemoteSession: Sendable {
 
     private func began(_ binding: RunBinding, _ freeze: String?) {
         self.machine.withLock { $0 = RunMachine(binding: binding) }
-        Terminal.say("run \(binding.run): \(binding.plan.title)")
-        Terminal.say("the daemon executes this run; Ctrl-C cancels it, and it continues if this terminal closes")
+        Terminal.printMessage("run \(binding.run): \(binding.plan.title)")
+        Terminal.printMessage(
+            "the daemon executes this run; Ctrl-C cancels it, and it continues if this terminal closes"
+        )
         if let freeze {
-            Terminal.say("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
+            Terminal.printMessage("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
         }
     }
 
@@ -149,11 +151,11 @@ final class RemoteSession: Sendable {
 
     private func end(_ outcome: RunOutcome, _ doubt: String?) throws -> Never {
         Terminal.output("\(self.run) \(outcome.rawValue)")
-        Terminal.say("for details: selfheal show \(self.run)")
+        Terminal.printMessage("for details: selfheal show \(self.run)")
         if let doubt {
-            Terminal.say(doubt)
+            Terminal.printMessage(doubt)
         }
-        throw outcome == .succeeded || outcome == .notNeeded ? ExitCode.success : ExitCode.answerIsNo
+        throw outcome == .succeeded || outcome == .notNeeded ? ExitCode.success : ExitCode.negativeResult
     }
 
     // MARK: Approvers

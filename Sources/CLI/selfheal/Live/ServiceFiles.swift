@@ -56,7 +56,7 @@ final class ServiceFiles: Sendable {
     }
 
     /// Requests a reload of all files.
-    func lookAgain() {
+    func requestReload() {
         self.found.withLock { $0.requests += 1 }
     }
 
@@ -103,7 +103,7 @@ final class ServiceFiles: Sendable {
             do {
                 loaded.append(try self.runbook(path, configuration))
             } catch let refusal as Refusal {
-                Terminal.say("\(path): \(refusal.text)")
+                Terminal.printMessage("\(path): \(refusal.text)")
                 isWrong = true
             } catch is ExitCode {
                 isWrong = true
@@ -112,16 +112,16 @@ final class ServiceFiles: Sendable {
         self.found.withLock { $0.runbooks = configuration.watchedRunbooks.map(\.value) + self.runbooks }
         let names = loaded.map(\.plan.runbook)
         for name in Set(names) where names.count(where: { $0 == name }) > 1 {
-            Terminal.say("two of the watched runbooks are called '\(name)'")
+            Terminal.printMessage("two of the watched runbooks are called '\(name)'")
             isWrong = true
         }
         for text in WatchRules.problems(in: configuration.watch.maintenance, runbooks: names) {
-            Terminal.say(text)
+            Terminal.printMessage(text)
             isWrong = true
         }
         guard !isWrong else {
             if !self.found.withLock({ $0.isWatching }) {
-                Terminal.say("the daemon cannot start until this is fixed")
+                Terminal.printMessage("the daemon cannot start until this is fixed")
             }
             throw ExitCode.askedWrongly
         }
@@ -136,17 +136,17 @@ final class ServiceFiles: Sendable {
     private func runbook(_ path: String, _ configuration: SelfhealConfiguration) throws -> Daemon.Runbook {
         let file = RunbookFile.load(path)
         guard let written = file.plan else {
-            Terminal.say(DiagnosticRenderer(files: file.files).render(file.diagnostics))
+            Terminal.printMessage(DiagnosticRenderer(files: file.files).render(file.diagnostics))
             throw file.failure
         }
         let plan = try PreparedRun.settle(written, by: configuration)
         if let obstacle = WatchRules.obstacle(toWatching: plan, configuration) {
             throw Refusal(text: obstacle)
         }
-        try PreparedRun.expectFit(
+        try PreparedRun.requirePreflight(
             of: WatchRules.asked(plan, configuration.watch),
             in: file,
-            requestedBy: Engine.watchName,
+            requestedBy: Engine.daemonName,
             configuration
         )
         let values = plan.parameters.compactMap { parameter in parameter.defaultValue.map { (parameter.name, $0) } }
@@ -169,7 +169,7 @@ final class ServiceFiles: Sendable {
         }
         let objection = UnattendedStart.objection(to: plan, tests: tests, in: configuration.inventory)
         if let objection {
-            Terminal.say(
+            Terminal.printMessage(
                 "\(path): starts need approval despite 'autonomy: automatic', because \(objection)"
             )
         }

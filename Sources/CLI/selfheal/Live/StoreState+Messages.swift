@@ -8,9 +8,9 @@ import SelfhealEngine
 
 extension StoreState {
     /// Prints the active freeze, if any, to standard error.
-    func mentionFreeze() async {
+    func printFreezeNotice() async {
         if let freeze = await self.freeze() {
-            Terminal.say("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
+            Terminal.printMessage("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
         }
     }
 

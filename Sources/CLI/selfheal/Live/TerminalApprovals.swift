@@ -66,7 +66,7 @@ struct TerminalApprovals {
 
     private func ask(_ gate: Gate) async {
         guard self.person.isListed else {
-            Terminal.say(
+            Terminal.printMessage(
                 "you are not listed under 'people:' in the configuration; an approver must run 'selfheal approve'"
             )
             return
@@ -89,7 +89,9 @@ struct TerminalApprovals {
         case "y", "yes": decision = .granted
         case "n", "no": decision = .denied
         default:
-            Terminal.say("not answered; to approve later, run 'selfheal approve \(gate.voteArguments(in: self.run))'")
+            Terminal.printMessage(
+                "not answered; to approve later, run 'selfheal approve \(gate.voteArguments(in: self.run))'"
+            )
             return
         }
         let request = OperatorRequest.vote(
@@ -103,10 +105,10 @@ struct TerminalApprovals {
         do {
             let answer = try await self.answer(request)
             if !answer.isDone {
-                Terminal.say(answer.text)
+                Terminal.printMessage(answer.text)
             }
         } catch {
-            Terminal.say(EngineError(describing: error).message)
+            Terminal.printMessage(EngineError(describing: error).message)
         }
     }
 

@@ -33,13 +33,13 @@ package struct Alert: Hashable, Sendable {
         self.began = began
         let pairs = JSON.array(self.labels.flatMap { [.string($0.name), .string($0.value)] })
         let digest = ContentDigest(ofCanonical: .array([.string(kind.rawValue), .string(name), pairs]))
-        self.subject = (kind == .cron ? Self.cronMark : "") + String(digest.hexadecimal.prefix(32))
+        self.subject = (kind == .cron ? Self.cronPrefix : "") + String(digest.hexadecimal.prefix(32))
     }
 
     /// Whether this resolution applies to the incident that started at `began`.
     ///
     /// A late resolution does not end the next incident.
-    package func ends(whatBegan began: String) -> Bool {
+    package func ends(incidentStart began: String) -> Bool {
         guard self.kind == .alert, let other = CELTimestamp(parsing: began),
             let end = [self.began, self.ended].compactMap(CELTimestamp.init(parsing:)).max()
         else {
@@ -51,7 +51,7 @@ package struct Alert: Hashable, Sendable {
     /// The subject prefix of cron occurrences.
     ///
     /// It is not a hexadecimal digit, so no other subject starts with it.
-    package static let cronMark = "t"
+    package static let cronPrefix = "t"
 
     /// Returns the subject of the run that `trigger` starts for this alert, derived from the parameter values.
     ///
@@ -89,13 +89,13 @@ package struct Alert: Hashable, Sendable {
     }
 
     /// The prefix of a delivery identifier that the sender chose.
-    package static let keyMark = "key:"
+    package static let keyPrefix = "key:"
 
     /// The deduplication scope of a webhook delivery with a sender-chosen identifier.
     ///
     /// A repeated identifier is a duplicate regardless of the content.
     package var delivery: String? {
-        self.kind == .webhook && self.began.hasPrefix(Self.keyMark) ? self.name : nil
+        self.kind == .webhook && self.began.hasPrefix(Self.keyPrefix) ? self.name : nil
     }
 
     /// A human-readable form, such as `alert KafkaBrokerDown (instance=kafka1:9092)`.

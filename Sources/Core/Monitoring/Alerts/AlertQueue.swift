@@ -17,9 +17,9 @@ struct AlertQueue: Hashable, Sendable {
         /// The texts that its labels give to parameters, with hosts replaced by node names.
         let values: [String: String]
         /// The end of the period in which the alert can be inhibited.
-        let patientUntil: Instant?
+        let inhibitableUntil: Instant?
         /// The earliest time at which to evaluate the alert again.
-        var restsUntil: Instant?
+        var deferredUntil: Instant?
 
         init(accepted: AcceptedAlert, trigger: PlanAlert, of runbook: WatchedRunbook) {
             self.accepted = accepted
@@ -32,15 +32,15 @@ struct AlertQueue: Hashable, Sendable {
                 }
             }
             self.values = Dictionary(values) { $1 }
-            self.patientUntil = trigger.unless.map { accepted.at + $0.within }
-            self.restsUntil = self.patientUntil
+            self.inhibitableUntil = trigger.unless.map { accepted.at + $0.within }
+            self.deferredUntil = self.inhibitableUntil
         }
 
         /// The moment at which it expires unless it is repeated; `nil` for webhooks and cron times, which never repeat.
         ///
         /// The time that a trigger waits for its `unless` does not count.
         func expiry(after limit: Milliseconds) -> Instant? {
-            let start = max(self.accepted.lastSeen, self.patientUntil ?? self.accepted.lastSeen)
+            let start = max(self.accepted.lastSeen, self.inhibitableUntil ?? self.accepted.lastSeen)
             return self.trigger.kind == .alert ? start + min(self.accepted.alert.validFor ?? limit, limit) : nil
         }
     }
@@ -101,7 +101,7 @@ struct AlertQueue: Hashable, Sendable {
     }
 
     /// Returns the arrival time of the oldest waiting alert.
-    func firstCame(for runbook: String) -> Instant? {
+    func oldestArrival(for runbook: String) -> Instant? {
         self.lines[runbook]?.first?.accepted.at
     }
 
@@ -112,7 +112,7 @@ struct AlertQueue: Hashable, Sendable {
         }
         for index in place..<line.count {
             let waiting = line[index]
-            if waiting.restsUntil.map({ $0 <= moment }) ?? true, !(waiting.concern.map(busy.contains) ?? false) {
+            if waiting.deferredUntil.map({ $0 <= moment }) ?? true, !(waiting.concern.map(busy.contains) ?? false) {
                 return (index, waiting)
             }
         }
@@ -120,7 +120,7 @@ struct AlertQueue: Hashable, Sendable {
     }
 
     mutating func rest(_ index: Int, for runbook: String, until moment: Instant?) {
-        self.lines[runbook]?[index].restsUntil = moment
+        self.lines[runbook]?[index].deferredUntil = moment
     }
 
     mutating func remove(_ index: Int, for runbook: String) {
@@ -140,17 +140,17 @@ struct AlertQueue: Hashable, Sendable {
     ///
     /// Alerts that wait for a run are reevaluated when that run ends.
     func wakeAt(for runbook: String, after moment: Instant) -> Instant? {
-        self.lines[runbook]?.compactMap(\.restsUntil).filter { $0 > moment }.min()
+        self.lines[runbook]?.compactMap(\.deferredUntil).filter { $0 > moment }.min()
     }
 
     /// Removes and returns the runbook's alerts that match the predicate.
-    mutating func remove(for runbook: String, _ isSo: (Waiting) -> Bool) -> [Waiting] {
+    mutating func remove(for runbook: String, _ predicate: (Waiting) -> Bool) -> [Waiting] {
         guard let line = self.lines[runbook] else {
             return []
         }
-        let removed = line.filter(isSo)
+        let removed = line.filter(predicate)
         if !removed.isEmpty {
-            let rest = line.filter { !isSo($0) }
+            let rest = line.filter { !predicate($0) }
             self.lines[runbook] = rest.isEmpty ? nil : rest
         }
         return removed
@@ -161,7 +161,7 @@ struct AlertQueue: Hashable, Sendable {
         let ends = Dictionary(grouping: alerts, by: \.subject)
         return self.lines.keys.sorted().flatMap { runbook in
             self.remove(for: runbook) { waiting in
-                ends[waiting.subject]?.contains { $0.ends(whatBegan: waiting.accepted.alert.began) } ?? false
+                ends[waiting.subject]?.contains { $0.ends(incidentStart: waiting.accepted.alert.began) } ?? false
             }
         }
     }

@@ -11,7 +11,7 @@ extension Action {
     /// A request changes the node that it is sent to. A host outside the inventory also counts as a target, under its
     /// host name.
     package func changedTarget(in inventory: Inventory) -> NodeName? {
-        guard self.effectClass.changesTheWorld else {
+        guard self.effectClass.isMutating else {
             return nil
         }
         guard case .request(let request) = self.command else {
@@ -30,7 +30,7 @@ extension Action {
         var kinds: Set<[String]> = []
         let host = request.host
         let nodes = inventory.nodes.filter { $0.host.lowercased() == host && kinds.insert($0.roles).inserted }
-        return self.effectClass.changesTheWorld ? nodes : []
+        return self.effectClass.isMutating ? nodes : []
     }
 }
 

@@ -22,7 +22,7 @@ package struct Admission: Sendable {
         /// The brokers for which to count the partitions that need them.
         package var brokers: [NodeName] = []
 
-        package static let portQuestion = ProbeRequest.Question.tcp(port: "broker")
+        package static let portProbe = ProbeRequest.Question.tcp(port: "broker")
 
         package var isEmpty: Bool {
             self == Checks()
@@ -54,7 +54,7 @@ package struct Admission: Sendable {
         /// The refusal that a freeze causes, or `nil` without a freeze.
         package var freeze: String?
         /// The reason why the daemon's own connectivity is suspect, or `nil`.
-        package var blindness: String?
+        package var connectivityProblem: String?
 
         package init(now: Instant, limits: BlastRadiusLimits, observations: Observations?) {
             self.now = now
@@ -142,7 +142,7 @@ package struct Admission: Sendable {
         given evidence: Evidence,
         ledger: inout ChangeLedger
     ) -> String? {
-        guard ticket.act.effectClass.changesTheWorld else {
+        guard ticket.act.effectClass.isMutating else {
             return nil
         }
         let target = ticket.act.changedTarget(in: self.inventory)
@@ -150,7 +150,7 @@ package struct Admission: Sendable {
             evidence.observations.flatMap { self.availabilityRefusal(ticket, $0) }
             ?? target.flatMap { self.blastRadiusRefusal($0, evidence, ledger) }
             ?? evidence.freeze
-            ?? self.blindnessRefusal(ticket.act.effectClass, evidence.blindness)
+            ?? self.connectivityRefusal(ticket.act.effectClass, evidence.connectivityProblem)
         if refusal == nil, let target {
             self.changed[target, default: 0] += 1
             ledger.count(&ticket, changing: target, at: evidence.now)
@@ -168,7 +168,7 @@ package struct Admission: Sendable {
         ledger: inout ChangeLedger
     ) {
         ledger.close(ticket, wasSent: wasSent, at: moment)
-        self.hasActed = self.hasActed || wasSent && ticket.act.effectClass.changesTheWorld
+        self.hasActed = self.hasActed || wasSent && ticket.act.effectClass.isMutating
         if !wasSent, let target = ticket.counted?.target {
             let left = (self.changed[target] ?? 1) - 1
             self.changed[target] = left > 0 ? left : nil
@@ -230,12 +230,12 @@ package struct Admission: Sendable {
     /// While our connectivity is suspect, an unattended run changes nothing.
     ///
     /// It may still start what it stopped, and clean up.
-    private func blindnessRefusal(_ effect: EffectClass, _ blindness: String?) -> String? {
-        self.heedsBlindness(effect) ? blindness : nil
+    private func connectivityRefusal(_ effect: EffectClass, _ connectivityProblem: String?) -> String? {
+        self.dependsOnConnectivity(effect) ? connectivityProblem : nil
     }
 
     /// Whether ``Evidence/blindness`` can affect the decision about an action of this class.
-    package func heedsBlindness(_ effect: EffectClass) -> Bool {
+    package func dependsOnConnectivity(_ effect: EffectClass) -> Bool {
         self.isUnattended && !(self.hasActed && (effect == .starts || effect == .changes))
     }
 }

@@ -89,17 +89,17 @@ package struct SharedBlastRadiusLimits: Hashable, Sendable {
         in inventory: Inventory,
         at moment: Instant
     ) -> String? {
-        let lately = touched.filter { moment.elapsed(since: $0.value) < self.window }
-        guard lately[target] == nil else {
+        let recentOccurrences = touched.filter { moment.elapsed(since: $0.value) < self.window }
+        guard recentOccurrences[target] == nil else {
             return nil
         }
-        if let most = self.targets, lately.count >= most {
-            return self.text(lately, "", most, at: moment)
+        if let most = self.targets, recentOccurrences.count >= most {
+            return self.text(recentOccurrences, "", most, at: moment)
         }
         guard let most = self.perDomain, let domain = inventory[target].flatMap(BlastRadiusLimits.domain) else {
             return nil
         }
-        let alike = lately.filter { inventory[$0.key].flatMap(BlastRadiusLimits.domain) == domain }
+        let alike = recentOccurrences.filter { inventory[$0.key].flatMap(BlastRadiusLimits.domain) == domain }
         return alike.count < most ? nil : self.text(alike, " in \(domain)", most, at: moment)
     }
 

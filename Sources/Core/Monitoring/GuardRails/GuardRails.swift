@@ -77,25 +77,28 @@ struct GuardRails {
     /// Returns the indices of the runs that match the predicate.
     ///
     /// Runs are accessed by index to avoid copies: there may be a thousand, and each alert scans them several times.
-    private func places(where isSo: (Int) -> Bool) -> [Int] {
-        self.runs.indices.filter(isSo)
+    private func places(where predicate: (Int) -> Bool) -> [Int] {
+        self.runs.indices.filter(predicate)
     }
 
     /// Whether our own connectivity is suspect: there are at least two nodes, and more than half are unknown.
-    static func isBlind(_ health: HealthModel, of watched: Int) -> Bool {
+    static func isConnectivitySuspect(_ health: HealthModel, of watched: Int) -> Bool {
         watched > 1 && health.count(.unknown) * 2 > watched
     }
 
     /// Describes the suspected connectivity problem, or returns `nil` if there is none.
-    static func blindness(_ health: HealthModel, of watched: Int) -> String? {
-        self.isBlind(health, of: watched)
+    static func connectivityProblem(_ health: HealthModel, of watched: Int) -> String? {
+        self.isConnectivitySuspect(health, of: watched)
             ? "\(health.count(.unknown)) of \(watched) nodes are unreachable; Selfheal's own network connection may be the cause"
             : nil
     }
 
     /// Returns the verdict that suppresses all triggers of a runbook regardless of earlier runs, if there is one.
-    private func standstill(of runbook: WatchedRunbook, at moment: Instant, needsSight: Bool = true) -> Verdict? {
-        if let text = self.freeze?.text ?? (needsSight ? Self.blindness(self.health, of: self.watched) : nil) {
+    private func blanketHold(of runbook: WatchedRunbook, at moment: Instant, needsConnectivity: Bool = true) -> Verdict?
+    {
+        if let text = self.freeze?.text
+            ?? (needsConnectivity ? Self.connectivityProblem(self.health, of: self.watched) : nil)
+        {
             return .hold(because: text, until: nil)
         }
         return self.maintenance.hold(runbook.name, at: moment).map { .hold(because: $0, until: $1) }
@@ -106,8 +109,8 @@ struct GuardRails {
     /// The approval may have been requested long ago.
     func obstacle(to run: KnownRun, of runbook: WatchedRunbook, at moment: Instant) -> String? {
         let verdict =
-            self.standstill(of: runbook, at: moment, needsSight: !runbook.plan.isForMassFailure)
-            ?? self.holdForDoubts(runbook) ?? self.holdForFailures(runbook, at: moment)
+            self.blanketHold(of: runbook, at: moment, needsConnectivity: !runbook.plan.isForMassFailure)
+            ?? self.holdForCommandsInDoubt(runbook) ?? self.circuitBreakerHold(runbook, at: moment)
             ?? self.verdict(on: runbook, given: run.parameters, after: [])
         switch verdict {
         case .hold(let why, _, _): return why
@@ -117,28 +120,28 @@ struct GuardRails {
     }
 
     func verdict(on runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict {
-        if let hold = self.standstill(of: runbook, at: moment) ?? self.holdForOtherRuns(runbook, cause)
-            ?? self.holdForPlace(at: moment)
+        if let hold = self.blanketHold(of: runbook, at: moment) ?? self.holdForOtherRuns(runbook, cause)
+            ?? self.concurrencyHold(at: moment)
         {
             return hold
         }
-        let lately = self.lately(runbook, cause, at: moment)
-        if lately.count >= self.settings.startsBeforeRefusing {
+        let recentOccurrences = self.recentOccurrences(runbook, cause, at: moment)
+        if recentOccurrences.count >= self.settings.startsBeforeRefusing {
             return .refuse(
                 because:
-                    "the circuit breaker is open: the runbook started \(lately.count.counted("time")) within "
-                    + "\(self.settings.brakeWindow) (\(Self.list(lately))); an operator must find out why the "
+                    "the circuit breaker is open: the runbook started \(recentOccurrences.count.counted("time")) within "
+                    + "\(self.settings.breakerWindow) (\(Self.list(recentOccurrences))); an operator must find out why the "
                     + "problem keeps returning"
             )
         }
-        if let hold = self.holdForFailures(runbook, at: moment) ?? self.holdForPauses(runbook, cause, at: moment) {
+        if let hold = self.circuitBreakerHold(runbook, at: moment) ?? self.holdForPauses(runbook, cause, at: moment) {
             return hold
         }
         let load = self.settings.load?.judge(self.load, staleAfter: self.settings.staleAfter, at: moment) ?? .calm
         if case .busy(let text) = load {
             return .hold(because: text, until: nil)
         }
-        let verdict = self.verdict(on: runbook, given: cause.given, after: lately)
+        let verdict = self.verdict(on: runbook, given: cause.given, after: recentOccurrences)
         if case .unknown(let text) = load, verdict == .start {
             return .ask(because: text)
         }
@@ -160,13 +163,13 @@ struct GuardRails {
         if cause.subject == nil, self.isStarting(runbook.name) {
             return .hold(because: "one of its runs is about to start", until: nil)
         }
-        return self.holdForDoubts(runbook) ?? self.holdForLocks(runbook)
+        return self.holdForCommandsInDoubt(runbook) ?? self.holdForLocks(runbook)
     }
 
     /// Defers the start while an earlier run has a command in doubt, which may still be running.
     ///
     /// The engine would refuse the new run, and its alert would be consumed.
-    private func holdForDoubts(_ runbook: WatchedRunbook) -> Verdict? {
+    private func holdForCommandsInDoubt(_ runbook: WatchedRunbook) -> Verdict? {
         let name = runbook.name
         let places = self.places {
             self.runs[$0].hasLeftDoubt && !self.runs[$0].isSettled && self.runs[$0].runbook == name
@@ -180,8 +183,8 @@ struct GuardRails {
     }
 
     /// Applies the circuit breaker, because a runbook that failed repeatedly is likely to fail on the next node too.
-    func holdForFailures(_ runbook: WatchedRunbook, at moment: Instant) -> Verdict? {
-        let (name, most, window) = (runbook.name, self.settings.failuresBeforeHolding, self.settings.brakeWindow)
+    func circuitBreakerHold(_ runbook: WatchedRunbook, at moment: Instant) -> Verdict? {
+        let (name, most, window) = (runbook.name, self.settings.failuresBeforeHolding, self.settings.breakerWindow)
         var failed: [KnownRun] = []
         for place in self.runs.indices.reversed()
         where self.runs[place].ended != nil && self.runs[place].runbook == name {
@@ -206,13 +209,13 @@ struct GuardRails {
     /// Applies the concurrency limit.
     ///
     /// An approved run may take a slot that was offered to it.
-    func holdForPlace(at moment: Instant, isApproved: Bool = false) -> Verdict? {
+    func concurrencyHold(at moment: Instant, isApproved: Bool = false) -> Verdict? {
         // The limits apply only to unattended runs.
         let busy = self.places { place in
             guard self.runs[place].ended == nil, self.runs[place].person == nil else {
                 return false
             }
-            let kept = self.runs[place].placeKeptUntil ?? (isApproved ? nil : self.runs[place].placeOfferedUntil)
+            let kept = self.runs[place].slotReservedUntil ?? (isApproved ? nil : self.runs[place].slotOfferedUntil)
             return !self.runs[place].isWaiting || kept.map { moment < $0 } ?? false
         }
         let count = busy.count + self.starting.count
@@ -260,7 +263,7 @@ struct GuardRails {
     /// Returns the reason that a manual run must not start, or `nil`.
     ///
     /// Operators decide the timing, but two runs of one runbook still must not act on the same hosts.
-    func refusal(ofRunByHand runbook: String) -> String? {
+    func refusal(ofManualRun runbook: String) -> String? {
         let others = self.runs.filter { $0.runbook == runbook && $0.ended == nil }
         guard others.isEmpty else {
             return "'\(runbook)' is still running: \(Self.list(others))"
@@ -271,7 +274,7 @@ struct GuardRails {
     private func holdForPauses(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict? {
         let name = runbook.name
         let own = self.places { self.runs[$0].runbook == name }
-        let cooldown = max(cause.cooldown ?? self.settings.cooldown, self.settings.leastCooldown)
+        let cooldown = max(cause.cooldown ?? self.settings.cooldown, self.settings.minCooldown)
         // Check the time first, so that only recently ended runs have their subjects compared.
         let last = own.lazy.filter { moment < self.runs[$0].last + cooldown && cause.concerns(self.runs[$0]) }
             .map { self.runs[$0].last }.max()
@@ -333,7 +336,11 @@ struct GuardRails {
         )
     }
 
-    private func verdict(on runbook: WatchedRunbook, given: [String: Fact], after lately: [KnownRun]) -> Verdict {
+    private func verdict(
+        on runbook: WatchedRunbook,
+        given: [String: Fact],
+        after recentOccurrences: [KnownRun]
+    ) -> Verdict {
         let scope = runbook.company(given: given)
         let down = scope.count { self.health.health(of: $0) == .down }
         // A single failure is never a mass failure, however small the group.
@@ -353,19 +360,19 @@ struct GuardRails {
             if let objection = runbook.objection {
                 return .ask(because: objection)
             }
-            if lately.count >= self.settings.startsBeforeAsking {
+            if recentOccurrences.count >= self.settings.startsBeforeAsking {
                 return .ask(
                     because:
-                        "it has already started within the last \(self.settings.brakeWindow) (\(Self.list(lately)))"
+                        "it has already started within the last \(self.settings.breakerWindow) (\(Self.list(recentOccurrences)))"
                 )
             }
             return .start
         }
     }
 
-    private func lately(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> [KnownRun] {
+    private func recentOccurrences(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> [KnownRun] {
         let name = runbook.name
-        let window = self.settings.brakeWindow
+        let window = self.settings.breakerWindow
         return self.places { place in
             moment.elapsed(since: self.runs[place].began) < window && self.runs[place].person == nil
                 && (self.runs[place].hasActed

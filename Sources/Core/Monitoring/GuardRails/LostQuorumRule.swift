@@ -53,7 +53,7 @@ struct LostQuorumRule: Hashable, Sendable {
         }
         let state = self.role == .kraftController ? "the KRaft controllers have no leader" : "ZooKeeper has no quorum"
         return
-            "\(self.broker) must not be \(self.isRestart ? "restarted" : "stopped") while \(state) (not serving: \(lost.enumeration)): "
+            "\(self.broker) must not be \(self.isRestart ? "restarted" : "stopped") while \(state) (not serving: \(lost.abbreviatedList)): "
             + "it could not rejoin the cluster, and writes to its partitions would fail; restore the quorum first"
     }
 }

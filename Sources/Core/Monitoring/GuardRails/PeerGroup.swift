@@ -28,7 +28,7 @@ enum PeerGroup: Hashable, Sendable {
 
     private static func nodes(of plan: Plan, _ parameters: [String: Fact], _ inventory: Inventory) -> Set<NodeName> {
         let own = Set(plan.selectedNodes(parameters: parameters, in: inventory))
-        guard plan.states.contains(where: { $0.state.action.acting?.effect.changesTheWorld ?? false }) else {
+        guard plan.states.contains(where: { $0.state.action.acting?.effect.isMutating ?? false }) else {
             return own
         }
         var naming = plan

@@ -51,7 +51,7 @@ package struct PeerGroupMargin: Hashable, Sendable {
         }
         return
             "without \(self.target), \(absent.count + 1) of \(self.company.count) nodes in its peer group "
-            + "would be down or unknown (\(absent.enumeration)). That is \(share) %, above the panic threshold "
+            + "would be down or unknown (\(absent.abbreviatedList)). That is \(share) %, above the panic threshold "
             + "of \(self.threshold) %. A triggered run may exceed it only with 'mass_failure: true' and an "
             + "approved start"
     }

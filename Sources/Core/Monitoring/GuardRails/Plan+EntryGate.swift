@@ -10,7 +10,7 @@ extension Plan {
     private static let question = "may_it_start"
 
     /// Whether the first step is the gate that ``asking(_:for:telling:because:)`` adds.
-    package var asksWhetherToBegin: Bool {
+    package var hasEntryGate: Bool {
         guard let first = self[Plan.main].states.first, case .approve = first.action else {
             return false
         }
@@ -26,7 +26,7 @@ extension Plan {
     package func asking(
         _ approvers: [Approver],
         for timeout: Milliseconds,
-        telling channels: [String],
+        notifying channels: [String],
         because reason: String
     ) -> Plan {
         let place = Place(line: 1, column: 1)
@@ -42,7 +42,7 @@ extension Plan {
         var plan = self
         var main = plan.regions[Plan.main.index]
         let end = main.states.count + 1
-        main.states = main.states.map { $0.movedBack() }
+        main.states = main.states.map { $0.shiftedByOne() }
         let ask = PlanState(
             step: self.freeName(Self.question),
             place: place,
@@ -77,7 +77,7 @@ extension Plan {
                 plan.regions[id.region.index].states[id.index].action = .forEach(action)
             case .parallel(let action):
                 for branch in action.branches {
-                    plan.takeTurns(in: branch.body)
+                    plan.serializeActions(in: branch.body)
                 }
             case .probe, .wait, .request, .approve, .notify, .choose, .call, .set, .pause, .finish: break
             }
@@ -88,14 +88,14 @@ extension Plan {
     /// Serializes a region's actions.
     ///
     /// An action with a `require` waits until no other action is in progress, even if the requirement is always true.
-    private mutating func takeTurns(in region: RegionID) {
+    private mutating func serializeActions(in region: RegionID) {
         for (index, state) in self[region].states.enumerated() {
             if state.action.acting?.effect.takesDown ?? false, state.require == nil {
                 let always = CELExpression.parse("true").0.map { Expression($0, place: state.place) }
                 self.regions[region.index].states[index].require = always
             }
             for inner in state.action.regions {
-                self.takeTurns(in: inner)
+                self.serializeActions(in: inner)
             }
         }
     }
@@ -112,21 +112,21 @@ extension Plan {
 
 extension PlanState {
     /// Returns the state with its destinations shifted for a state inserted at the start of its region.
-    fileprivate func movedBack() -> PlanState {
+    fileprivate func shiftedByOne() -> PlanState {
         var state = self
-        state.routes.succeeded = state.routes.succeeded.movedBack()
-        state.routes.failed = state.routes.failed.movedBack()
-        state.routes.timedOut = state.routes.timedOut.movedBack()
-        state.routes.refused = state.routes.refused.movedBack()
-        state.routes.inDoubt = state.routes.inDoubt?.movedBack()
+        state.routes.succeeded = state.routes.succeeded.shiftedByOne()
+        state.routes.failed = state.routes.failed.shiftedByOne()
+        state.routes.timedOut = state.routes.timedOut.shiftedByOne()
+        state.routes.refused = state.routes.refused.shiftedByOne()
+        state.routes.inDoubt = state.routes.inDoubt?.shiftedByOne()
         if case .choose(var choose) = state.action {
             choose.branches = choose.branches.map { branch in
                 var branch = branch
-                branch.next = branch.next.movedBack()
+                branch.next = branch.next.shiftedByOne()
                 return branch
             }
-            choose.otherwise = choose.otherwise.movedBack()
-            choose.ifUnknown = choose.ifUnknown?.movedBack()
+            choose.otherwise = choose.otherwise.shiftedByOne()
+            choose.ifUnknown = choose.ifUnknown?.shiftedByOne()
             state.action = .choose(choose)
         }
         return state
@@ -134,7 +134,7 @@ extension PlanState {
 }
 
 extension Destination {
-    fileprivate func movedBack() -> Destination {
+    fileprivate func shiftedByOne() -> Destination {
         if case .state(let index) = self { .state(index + 1) } else { self }
     }
 }

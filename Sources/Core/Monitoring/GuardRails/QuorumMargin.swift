@@ -11,7 +11,7 @@ package import RunVocabulary
 /// so stopping it loses nothing. A quorum that is already lost may be healed by stopping and wiping members.
 package struct QuorumMargin: Hashable, Sendable {
     /// A smaller ensemble has no margin, because stopping any member breaks its quorum.
-    private static let fewest = 3
+    private static let minimumCount = 3
 
     package let role: RoleTraits
     package let target: NodeName
@@ -22,7 +22,7 @@ package struct QuorumMargin: Hashable, Sendable {
     package static func all(taking target: Node, in inventory: Inventory) -> [QuorumMargin] {
         inventory.quorums(of: target)
             .map { Self(role: $0, target: target.name, voters: inventory.voters(of: $0).map(\.name)) }
-            .filter { $0.voters.count >= Self.fewest }
+            .filter { $0.voters.count >= Self.minimumCount }
     }
 
     /// Returns the reason that the target must not be taken down now, or `nil`.

@@ -18,7 +18,7 @@ package struct AdaptiveTimeout: Hashable, Sendable {
 
     private static let scale: Int64 = 1_000
     /// This many doublings exceed any interval.
-    private static let mostSilences = 20
+    private static let maxTimeouts = 20
 
     private var usual: [String: [NodeName: Usual]] = [:]
 
@@ -40,7 +40,7 @@ package struct AdaptiveTimeout: Hashable, Sendable {
     /// Records a timeout.
     package mutating func missed(_ node: NodeName, by monitor: String) {
         var usual = self.usual[monitor]?[node] ?? Usual(time: 0, spread: 0)
-        usual.silences = min(usual.silences + 1, Self.mostSilences)
+        usual.silences = min(usual.silences + 1, Self.maxTimeouts)
         self.usual[monitor, default: [:]][node] = usual
     }
 

@@ -50,17 +50,17 @@ package struct HealthModel: Hashable, Sendable {
         var streak = 0
         var isFirst = true
 
-        mutating func see(_ seen: Health, looksNeeded: Int) {
+        mutating func see(_ seen: Health, probesNeeded: Int) {
             self.streak = seen == self.candidate ? self.streak + 1 : 1
             self.candidate = seen
-            if self.isFirst || self.streak >= looksNeeded {
+            if self.isFirst || self.streak >= probesNeeded {
                 self.health = seen
             }
             self.isFirst = false
         }
     }
 
-    private struct Standing: Hashable, Sendable {
+    private struct Status: Hashable, Sendable {
         /// `nil` until there are enough probe results.
         var health: Health?
         var opinions: [Opinion] = []
@@ -68,7 +68,7 @@ package struct HealthModel: Hashable, Sendable {
 
     private var downAfter: Int
     private var upAfter: Int
-    private var standings: [NodeName: Standing] = [:]
+    private var standings: [NodeName: Status] = [:]
     /// The number of nodes with each health, in case order.
     private var counts = Health.allCases.map { _ in 0 }
 
@@ -111,63 +111,63 @@ package struct HealthModel: Hashable, Sendable {
         _ facts: [String: Fact],
         by monitor: String = "",
         among monitors: [NodeMonitor] = []
-    ) -> (health: Health?, news: Health?) {
+    ) -> (health: Health?, change: Health?) {
         let seen = Self.health(in: facts)
-        let looksNeeded = self.looksNeeded(to: seen)
+        let probesNeeded = self.probesNeeded(to: seen)
         // Update in place: most results change nothing, and a copy would dominate the cost.
-        let (before, after) = Self.change(&self.standings[node, default: Standing()], monitor, monitors) { opinion in
-            opinion.see(seen, looksNeeded: looksNeeded)
+        let (before, after) = Self.change(&self.standings[node, default: Status()], monitor, monitors) { opinion in
+            opinion.see(seen, probesNeeded: probesNeeded)
         }
         self.recount(from: before, to: after)
-        let isNews = after != before && !(before == nil && after == .up)
-        return (after, isNews ? after : nil)
+        let hasChanged = after != before && !(before == nil && after == .up)
+        return (after, hasChanged ? after : nil)
     }
 
     private static func change(
-        _ standing: inout Standing,
+        _ status: inout Status,
         _ monitor: String,
         _ monitors: [NodeMonitor],
         _ body: (inout Opinion) -> Void
     ) -> (before: Health?, after: Health?) {
-        let before = standing.health
-        if standing.opinions.count > 1 || standing.opinions.first?.monitor != monitor {
-            standing.opinions.removeAll { opinion in
+        let before = status.health
+        if status.opinions.count > 1 || status.opinions.first?.monitor != monitor {
+            status.opinions.removeAll { opinion in
                 opinion.monitor != monitor && !monitors.contains { $0.name == opinion.monitor }
             }
         }
-        if let index = standing.opinions.firstIndex(where: { $0.monitor == monitor }) {
-            body(&standing.opinions[index])
+        if let index = status.opinions.firstIndex(where: { $0.monitor == monitor }) {
+            body(&status.opinions[index])
         } else {
             var opinion = Opinion(monitor: monitor)
             body(&opinion)
-            standing.opinions.append(opinion)
+            status.opinions.append(opinion)
         }
-        standing.health = self.health(standing, monitors)
-        return (before, standing.health)
+        status.health = self.health(status, monitors)
+        return (before, status.health)
     }
 
     /// Combines the monitors' results.
     ///
     /// The previous health stays until every required monitor has reported.
-    private static func health(_ standing: Standing, _ monitors: [NodeMonitor]) -> Health? {
+    private static func health(_ status: Status, _ monitors: [NodeMonitor]) -> Health? {
         guard monitors.count > 1 else {
-            return standing.opinions.last?.health
+            return status.opinions.last?.health
         }
-        if standing.opinions.contains(where: { $0.health == .down }) {
+        if status.opinions.contains(where: { $0.health == .down }) {
             return .down
         }
         let needed = monitors.filter { !$0.isOptional }.map { monitor in
-            standing.opinions.first { $0.monitor == monitor.name }?.health
+            status.opinions.first { $0.monitor == monitor.name }?.health
         }
         guard !needed.contains(nil) else {
             // No monitor reports the node down any more, but not all monitors have reported.
-            return standing.health == .down ? .unknown : standing.health
+            return status.health == .down ? .unknown : status.health
         }
-        let isSeen = !needed.contains(.unknown) && standing.opinions.contains { $0.health == .up }
+        let isSeen = !needed.contains(.unknown) && status.opinions.contains { $0.health == .up }
         return isSeen ? .up : .unknown
     }
 
-    private func looksNeeded(to seen: Health) -> Int {
+    private func probesNeeded(to seen: Health) -> Int {
         switch seen {
         case .down: self.downAfter
         case .up: self.upAfter

@@ -6,7 +6,7 @@ import RunVocabulary
 /// A configuration change that removes a large share of the nodes.
 package struct InventoryLoss: Hashable, Sendable {
     /// Removing a single node is routine, even if it is a fifth of a small cluster.
-    private static let fewest = 2
+    private static let minimumCount = 2
     /// The allowed loss, as a percentage of the previous nodes.
     private static let share = 20
     private static let namesShown = 5
@@ -19,7 +19,7 @@ package struct InventoryLoss: Hashable, Sendable {
         let kept = Set(new)
         self.gone = old.filter { !kept.contains($0) }
         self.before = old.count
-        guard self.gone.count >= Self.fewest, self.gone.count * 100 > old.count * Self.share else {
+        guard self.gone.count >= Self.minimumCount, self.gone.count * 100 > old.count * Self.share else {
             return nil
         }
     }

@@ -5,7 +5,7 @@ import RunPlan
 import RunVocabulary
 
 /// One probe of a node by one of its monitors.
-struct Look: Hashable, Sendable {
+struct HealthCheck: Hashable, Sendable {
     let node: NodeName
     let monitor: String
 }
@@ -18,45 +18,45 @@ struct ProbeScheduler: Hashable, Sendable {
     /// A node's index and the numbers of its probes.
     private struct Entry: Hashable, Sendable {
         let place: Int
-        var looks: [Int] = []
+        var healthChecks: [Int] = []
     }
 
     let nodes: [NodeName]
     private let entries: [NodeName: Entry]
-    private let looks: [Look]
+    private let healthChecks: [HealthCheck]
     private let width: Int
     /// The period over which the first probes are spread.
     private let spread: Milliseconds
     /// One lane for each distinct interval, shortest first.
     private var lanes: [Lane]
     /// Whether each probe is in flight, by probe number.
-    private var isUnderWay: [Bool]
-    private var underWay = 0
+    private var isInFlight: [Bool]
+    private var inProgress = 0
     /// The probes to run ahead of schedule, or `nil` if none were requested.
-    private var hurried: [Int]?
+    private var expedited: [Int]?
 
     init(_ inventory: Inventory, _ settings: MonitorSettings) {
-        var looks: [Look] = []
+        var healthChecks: [HealthCheck] = []
         var paces: [Milliseconds: [Int]] = [:]
         var nodes: [NodeName] = []
         var entries: [NodeName: Entry] = [:]
         for node in inventory.nodes where !node.allMonitors.isEmpty {
             var entry = Entry(place: nodes.count)
             for monitor in node.allMonitors {
-                entry.looks.append(looks.count)
-                paces[settings.interval(of: monitor), default: []].append(looks.count)
-                looks.append(Look(node: node.name, monitor: monitor.name))
+                entry.healthChecks.append(healthChecks.count)
+                paces[settings.interval(of: monitor), default: []].append(healthChecks.count)
+                healthChecks.append(HealthCheck(node: node.name, monitor: monitor.name))
             }
             nodes.append(node.name)
             entries[node.name] = entry
         }
         self.nodes = nodes
         self.entries = entries
-        self.looks = looks
-        self.isUnderWay = Array(repeating: false, count: looks.count)
+        self.healthChecks = healthChecks
+        self.isInFlight = Array(repeating: false, count: healthChecks.count)
         self.width = settings.width
         self.spread = settings.every
-        self.lanes = paces.sorted { $0.key < $1.key }.map { Lane(looks: $0.value, every: $0.key) }
+        self.lanes = paces.sorted { $0.key < $1.key }.map { Lane(healthChecks: $0.value, every: $0.key) }
     }
 
     /// Returns a schedule for a new inventory or new settings.
@@ -67,10 +67,10 @@ struct ProbeScheduler: Hashable, Sendable {
         guard !schedule.isLike(self) else {
             return self
         }
-        for (number, look) in self.looks.enumerated() where self.isUnderWay[number] {
-            if let number = schedule.number(of: look.node, by: look.monitor) {
-                schedule.isUnderWay[number] = true
-                schedule.underWay += 1
+        for (number, healthCheck) in self.healthChecks.enumerated() where self.isInFlight[number] {
+            if let number = schedule.number(of: healthCheck.node, by: healthCheck.monitor) {
+                schedule.isInFlight[number] = true
+                schedule.inProgress += 1
             }
         }
         schedule.begin(at: moment)
@@ -78,9 +78,9 @@ struct ProbeScheduler: Hashable, Sendable {
     }
 
     private func isLike(_ other: Self) -> Bool {
-        self.width == other.width && self.spread == other.spread && self.looks == other.looks
+        self.width == other.width && self.spread == other.spread && self.healthChecks == other.healthChecks
             && self.lanes.count == other.lanes.count
-            && zip(self.lanes, other.lanes).allSatisfy { $0.every == $1.every && $0.looks == $1.looks }
+            && zip(self.lanes, other.lanes).allSatisfy { $0.every == $1.every && $0.healthChecks == $1.healthChecks }
     }
 
     mutating func begin(at moment: Instant) {
@@ -92,9 +92,10 @@ struct ProbeScheduler: Hashable, Sendable {
     /// Schedules one immediate extra probe of each node without a known health.
     ///
     /// The regular schedule is unchanged.
-    mutating func hurry(_ health: HealthModel) {
-        self.hurried =
-            self.hurried ?? self.looks.indices.reversed().filter { health.health(of: self.looks[$0].node) == nil }
+    mutating func expedite(_ health: HealthModel) {
+        self.expedited =
+            self.expedited
+            ?? self.healthChecks.indices.reversed().filter { health.health(of: self.healthChecks[$0].node) == nil }
     }
 
     /// The lane that is due first.
@@ -110,11 +111,11 @@ struct ProbeScheduler: Hashable, Sendable {
 
     var wakeAt: Instant? {
         // At the concurrency limit, wait for the next result instead of a timer.
-        self.underWay >= self.width ? nil : self.nextLane.flatMap { self.lanes[$0].wakeAt }
+        self.inProgress >= self.width ? nil : self.nextLane.flatMap { self.lanes[$0].wakeAt }
     }
 
     private func number(of node: NodeName, by monitor: String) -> Int? {
-        self.entries[node]?.looks.first { self.looks[$0].monitor == monitor }
+        self.entries[node]?.healthChecks.first { self.healthChecks[$0].monitor == monitor }
     }
 
     /// Records that a probe has finished.
@@ -124,9 +125,9 @@ struct ProbeScheduler: Hashable, Sendable {
         guard let entry = self.entries[node] else {
             return nil
         }
-        for number in entry.looks where self.isUnderWay[number] && self.looks[number].monitor == monitor {
-            self.isUnderWay[number] = false
-            self.underWay -= 1
+        for number in entry.healthChecks where self.isInFlight[number] && self.healthChecks[number].monitor == monitor {
+            self.isInFlight[number] = false
+            self.inProgress -= 1
         }
         return entry.place
     }
@@ -134,8 +135,8 @@ struct ProbeScheduler: Hashable, Sendable {
     /// Appends effects for the probes that are due.
     ///
     /// A lane that is a whole interval late does not catch up. Its probes are spread again.
-    mutating func addDueLooks(to effects: inout [MonitorEffect], at moment: Instant) {
-        guard self.underWay < self.width else {
+    mutating func addDueProbes(to effects: inout [MonitorEffect], at moment: Instant) {
+        guard self.inProgress < self.width else {
             return
         }
         for index in self.lanes.indices {
@@ -143,13 +144,13 @@ struct ProbeScheduler: Hashable, Sendable {
                 self.lanes[index].begin(at: moment, over: self.lanes[index].every)
             }
         }
-        while self.underWay < self.width, let index = self.nextLane,
-            let number = self.lanes[index].next(at: moment) ?? self.hurried?.popLast()
+        while self.inProgress < self.width, let index = self.nextLane,
+            let number = self.lanes[index].next(at: moment) ?? self.expedited?.popLast()
         {
-            if !self.isUnderWay[number] {
-                self.isUnderWay[number] = true
-                self.underWay += 1
-                effects.append(.look(self.looks[number].node, by: self.looks[number].monitor))
+            if !self.isInFlight[number] {
+                self.isInFlight[number] = true
+                self.inProgress += 1
+                effects.append(.healthCheck(self.healthChecks[number].node, by: self.healthChecks[number].monitor))
             }
         }
     }
@@ -158,12 +159,12 @@ struct ProbeScheduler: Hashable, Sendable {
 /// The probes that share one interval.
 private struct Lane: Hashable, Sendable {
     private struct Turn: Hashable, Sendable {
-        let look: Int
+        let healthCheck: Int
         var at: Instant
     }
 
     /// The probe numbers.
-    let looks: [Int]
+    let healthChecks: [Int]
     let every: Milliseconds
     /// The turns in time order.
     ///
@@ -172,10 +173,10 @@ private struct Lane: Hashable, Sendable {
     private var next = 0
     /// Probes closer together than this many milliseconds share one wake-up, because a wake-up costs as much as a
     /// probe.
-    private static let grain: Int64 = 50
+    private static let granularity: Int64 = 50
 
-    init(looks: [Int], every: Milliseconds) {
-        self.looks = looks
+    init(healthChecks: [Int], every: Milliseconds) {
+        self.healthChecks = healthChecks
         self.every = every
     }
 
@@ -183,12 +184,16 @@ private struct Lane: Hashable, Sendable {
     ///
     /// Otherwise the last nodes would starve under overload.
     mutating func begin(at moment: Instant, over spread: Milliseconds) {
-        let first = self.turns.isEmpty ? 0 : self.turns[self.next].look
-        let count = max(1, self.looks.count)
-        let grain = spread.count / Int64(count) < Self.grain ? min(Self.grain, max(1, spread.count)) : 1
-        self.turns = self.looks.indices.map { place in
+        let first = self.turns.isEmpty ? 0 : self.turns[self.next].healthCheck
+        let count = max(1, self.healthChecks.count)
+        let granularity =
+            spread.count / Int64(count) < Self.granularity ? min(Self.granularity, max(1, spread.count)) : 1
+        self.turns = self.healthChecks.indices.map { place in
             let after = spread.count * Int64(place) / Int64(count)
-            return Turn(look: (first + place) % count, at: moment + Milliseconds(after / grain * grain))
+            return Turn(
+                healthCheck: (first + place) % count,
+                at: moment + Milliseconds(after / granularity * granularity)
+            )
         }
         self.next = 0
     }
@@ -202,9 +207,9 @@ private struct Lane: Hashable, Sendable {
         guard let turn = self.wakeAt, turn <= moment else {
             return nil
         }
-        let look = self.looks[self.turns[self.next].look]
+        let healthCheck = self.healthChecks[self.turns[self.next].healthCheck]
         self.turns[self.next].at = turn + self.every
         self.next = (self.next + 1) % self.turns.count
-        return look
+        return healthCheck
     }
 }

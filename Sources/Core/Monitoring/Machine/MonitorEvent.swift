@@ -12,7 +12,7 @@ package enum MonitorEvent: Hashable, Sendable {
     /// The wall clock now has this offset from the times in these events.
     case clockWasSet(ahead: Milliseconds, at: Instant)
     /// A probe by the named monitor finished, with one report for each of its nodes.
-    case looked([ProbeReport], by: String = "", at: Instant)
+    case healthChecked([ProbeReport], by: String = "", at: Instant)
     /// These alerts are persisted and not yet handled.
     case alerted([AcceptedAlert], at: Instant)
     /// The sender has repeated these alerts, which were accepted before.
@@ -25,7 +25,7 @@ package enum MonitorEvent: Hashable, Sendable {
     /// The run started or stopped waiting for approval.
     case runWaits(RunID, Bool, at: Instant)
     /// The run waits for an operator to resolve a command in doubt, described by the message.
-    case runDoubts(RunID, String, at: Instant)
+    case runInDoubt(RunID, String, at: Instant)
     /// The run ended.
     ///
     /// A `nil` outcome means that it was interrupted and needs an operator. `hasActed` says whether a cancelled or
@@ -44,10 +44,10 @@ package enum MonitorEvent: Hashable, Sendable {
 
     package var moment: Instant {
         switch self {
-        case .began(let at), .clockReached(let at), .looked(_, _, let at), .alerted(_, let at),
+        case .began(let at), .clockReached(let at), .healthChecked(_, _, let at), .alerted(_, let at),
             .repeated(_, let at), .resolved(_, let at), .runBegan(_, _, _, let at), .startFailed(_, _, _, let at),
             .runWaits(_, _, let at),
-            .runDoubts(_, _, let at),
+            .runInDoubt(_, _, let at),
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
             .asked(_, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
@@ -60,19 +60,19 @@ package enum MonitorEvent: Hashable, Sendable {
 /// An output of the monitor's state machine, for the daemon to execute.
 package enum MonitorEffect: Hashable, Sendable {
     /// Probe the node with the named monitor, and reply with ``MonitorEvent/looked(_:by:at:)``.
-    case look(NodeName, by: String = "")
+    case healthCheck(NodeName, by: String = "")
     /// Start a run, and reply with ``MonitorEvent/runBegan(_:runbook:subject:at:)`` or
     /// ``MonitorEvent/startFailed(runbook:subject:reason:at:)``.
     indirect case start(Launch)
     /// Execute the run that an operator requested, and report its end with ``MonitorEvent/runEnded(_:_:at:)``.
-    case carryOut(RunID)
+    case execute(RunID)
     /// Decline the run that an operator requested, with this reason.
     case decline(RunID, String)
     /// Persist these requests without duplicates, and reply with ``MonitorEvent/alerted(_:at:)``.
     case accept([RunRequest])
     /// Persist the reason that these alerts start no run.
     case answer([Int64], String)
-    indirect case tell(MonitorNotice)
+    indirect case notify(MonitorNotice)
     indirect case note(MonitorLogEvent)
     /// A runbook's decision changed.
     indirect case decided(Decision)
@@ -154,7 +154,7 @@ package enum MonitorLogEvent: Hashable, Sendable {
     case frozen(Freeze)
     case thawed(by: PersonName)
     /// The rate limit suppressed this notification.
-    case untold(MonitorNotice)
+    case notificationSuppressed(MonitorNotice)
 }
 
 /// A freeze, which blocks all starts and actions until an operator lifts it.
@@ -257,20 +257,20 @@ package struct KnownRun: Hashable, Sendable {
     /// The operator who requested it, or `nil` if a trigger started it.
     package var person: PersonName?
     /// Whether the run was resumed after a daemon restart.
-    package var isTakenUp = false
+    package var isResumed = false
     /// Whether operators were notified that it is in doubt.
-    var isDoubtTold = false
+    var isDoubtNotified = false
     /// Whether the run was notified that its trigger resolved.
-    var wasTold = false
+    var wasNotified = false
     /// The time until which a concurrency slot is reserved while the approval to start is being recorded.
-    var placeKeptUntil: Instant?
+    var slotReservedUntil: Instant?
     /// Whether the run was approved while no slot was free, and until when a freed slot is held for a new approval.
-    var wantsPlace = false
-    var placeOfferedUntil: Instant?
+    var needsSlot = false
+    var slotOfferedUntil: Instant?
     /// The start time of its alert as reported by the sender, if known.
     package var alertBegan = ""
     /// The other firing alerts that this run answers: the start time of each, by its subject.
-    var twins: [String: String] = [:]
+    var duplicateAlerts: [String: String] = [:]
     /// The text of its alert, once that has resolved.
     var resolvedAlert: String?
     /// Whether the daemon was asked to cancel it.

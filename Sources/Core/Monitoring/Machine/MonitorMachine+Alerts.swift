@@ -18,9 +18,9 @@ extension MonitorMachine {
                 continue
             }
             if let index = self.runbooks.firstIndex(where: { $0.name == accepted.runbook }) {
-                _ = self.callOff(by: accepted, index)
+                _ = self.inhibit(by: accepted, index)
                 if let trigger = self.runbooks[index].trigger(for: accepted.alert) {
-                    _ = self.countsTooLittle(accepted, trigger, self.runbooks[index])
+                    _ = self.belowThresholdReason(accepted, trigger, self.runbooks[index])
                 }
             }
         }
@@ -30,34 +30,34 @@ extension MonitorMachine {
     ///
     /// Those that are not new were already counted when they arrived.
     mutating func take(_ alerts: [AcceptedAlert], areNew: Bool = false) {
-        let known = Dictionary(self.strays.map { ($0.accepted.number, $0.until) }) { $1 }
+        let known = Dictionary(self.unmatchedAlerts.map { ($0.accepted.number, $0.until) }) { $1 }
         var lost: [AcceptedAlert] = []
         if !areNew {
-            self.strays = []
+            self.unmatchedAlerts = []
         }
-        defer { self.tell(ofStrays: lost) }
+        defer { self.notify(ofUnmatched: lost) }
         for accepted in alerts {
             let index = self.runbooks.firstIndex { $0.name == accepted.runbook }
-            let callsOff = areNew ? index.flatMap { self.callOff(by: accepted, $0) } : nil
+            let callsOff = areNew ? index.flatMap { self.inhibit(by: accepted, $0) } : nil
             guard let runbook = index.map({ self.runbooks[$0] }), let trigger = runbook.trigger(for: accepted.alert)
             else {
                 if let callsOff {
                     self.effects.append(.answer([accepted.number], callsOff))
                 } else {
-                    let end = known[accepted.number] ?? max(self.now, accepted.at) + Self.strayPatience
-                    self.strays.append(Stray(accepted: accepted, until: end))
+                    let end = known[accepted.number] ?? max(self.now, accepted.at) + Self.unmatchedGracePeriod
+                    self.unmatchedAlerts.append(Stray(accepted: accepted, until: end))
                     lost += known[accepted.number] == nil ? [accepted] : []
                 }
                 continue
             }
-            if areNew, let text = self.countsTooLittle(accepted, trigger, runbook) {
+            if areNew, let text = self.belowThresholdReason(accepted, trigger, runbook) {
                 self.decide(Decision(runbook: runbook.name, kind: .quiet, at: self.now, reason: text))
                 self.effects.append(.answer([accepted.number], text))
                 continue
             }
             let waiting = AlertQueue.Waiting(accepted: accepted, trigger: trigger, of: runbook)
             self.alerts.append(waiting, expiringAfter: self.settings.alertExpiry)
-            if let unless = trigger.unless, let end = waiting.patientUntil, end > self.now {
+            if let unless = trigger.unless, let end = waiting.inhibitableUntil, end > self.now {
                 let rest = end.elapsed(since: self.now).rounded
                 let reason = "\(self.reason(waiting)); it starts in \(rest) unless \(unless.words)"
                 self.decide(Decision(runbook: runbook.name, kind: .holding, at: self.now, reason: reason))
@@ -68,25 +68,25 @@ extension MonitorMachine {
     /// The grace period for fixing a runbook or configuration error that leaves an alert unmatched.
     ///
     /// An answered alert is not accepted again, however often it is sent.
-    private static let strayPatience = Milliseconds.minutes(60)
+    private static let unmatchedGracePeriod = Milliseconds.minutes(60)
 
-    private mutating func tell(ofStrays lost: [AcceptedAlert]) {
+    private mutating func notify(ofUnmatched lost: [AcceptedAlert]) {
         guard let first = lost.first else {
             return
         }
         let more = lost.count > 1 ? " and \(lost.count - 1) more" : ""
-        self.tell(
+        self.notify(
             .critical,
             first.runbook,
             "No loaded runbook has a trigger for the waiting \(first.alert.text)\(more). It will be dropped "
-                + "unless such a runbook is loaded within \(Self.strayPatience)."
+                + "unless such a runbook is loaded within \(Self.unmatchedGracePeriod)."
         )
     }
 
     mutating func giveUpStrays() {
-        let over = self.strays.filter { $0.until <= self.now }.map(\.accepted.number)
+        let over = self.unmatchedAlerts.filter { $0.until <= self.now }.map(\.accepted.number)
         if !over.isEmpty {
-            self.strays.removeAll { [now = self.now] in $0.until <= now }
+            self.unmatchedAlerts.removeAll { [now = self.now] in $0.until <= now }
             self.effects.append(.answer(over, "no loaded runbook has a trigger for it any more"))
         }
     }
@@ -94,13 +94,13 @@ extension MonitorMachine {
     /// Answers the waiting alerts that `accepted` inhibits.
     ///
     /// Returns a description of the effect if it is an inhibiting alert.
-    private mutating func callOff(by accepted: AcceptedAlert, _ index: Int) -> String? {
-        guard self.runbooks[index].isCalledOff(by: accepted.alert) else {
+    private mutating func inhibit(by accepted: AcceptedAlert, _ index: Int) -> String? {
+        guard self.runbooks[index].isInhibited(by: accepted.alert) else {
             return nil
         }
-        self.runbooks[index].hear(accepted.alert, at: accepted.at)
+        self.runbooks[index].recordAlert(accepted.alert, at: accepted.at)
         let over = self.alerts.remove(for: accepted.runbook) { waiting in
-            waiting.patientUntil.map { accepted.at <= $0 } ?? false
+            waiting.inhibitableUntil.map { accepted.at <= $0 } ?? false
                 && waiting.trigger.unless?.isMet(by: accepted.alert, for: waiting.accepted.alert) ?? false
         }
         self.answerCalledOff(over)
@@ -120,7 +120,7 @@ extension MonitorMachine {
     }
 
     /// Returns the reason that an alert starts no run yet, if its trigger needs more occurrences.
-    private mutating func countsTooLittle(
+    private mutating func belowThresholdReason(
         _ accepted: AcceptedAlert,
         _ trigger: PlanAlert,
         _ runbook: WatchedRunbook
@@ -128,15 +128,21 @@ extension MonitorMachine {
         guard let times = trigger.times, let place = runbook.plan.alerts?.firstIndex(of: trigger) else {
             return nil
         }
-        let isEnough = self.comings[runbook.name, default: OccurrenceCounter()].come(place, times, at: accepted.at)
-        let text = self.comings[runbook.name]?.text(place, times, at: accepted.at) ?? ""
+        let isEnough = self.occurrences[runbook.name, default: OccurrenceCounter()].recordOccurrence(
+            place,
+            times,
+            at: accepted.at
+        )
+        let text = self.occurrences[runbook.name]?.text(place, times, at: accepted.at) ?? ""
         return isEnough ? nil : "'\(trigger.text)' \(text)"
     }
 
     /// Drops the waiting alerts that have resolved, and notifies the runs that they started.
     mutating func resolve(_ alerts: [Alert]) {
         let subjects = Dictionary(alerts.map { ($0.subject, $0) }) { $1 }
-        self.strays.removeAll { subjects[$0.accepted.alert.subject]?.ends(whatBegan: $0.accepted.alert.began) ?? false }
+        self.unmatchedAlerts.removeAll {
+            subjects[$0.accepted.alert.subject]?.ends(incidentStart: $0.accepted.alert.began) ?? false
+        }
         for waiting in self.alerts.remove(endedBy: alerts) {
             let text = waiting.accepted.alert.text
             let reason = "\(text) resolved before a run started"
@@ -146,21 +152,21 @@ extension MonitorMachine {
     }
 
     /// Starts the runs that may start, and returns whether any alert is still waiting.
-    mutating func judgeAlerts(_ index: Int) -> Bool {
+    mutating func evaluateAlerts(_ index: Int) -> Bool {
         let name = self.runbooks[index].name
         self.alertHoldUntil[name] = nil
         guard !self.alerts.isEmpty(for: name) else {
             return false
         }
-        if self.runbooks[index].hasCallOffs {
+        if self.runbooks[index].hasInhibitRules {
             let runbook = self.runbooks[index]
             self.answerCalledOff(
                 self.alerts.remove(for: name) { waiting in
-                    waiting.patientUntil.map { self.now <= $0 } ?? false && runbook.isCalledOff(waiting.trigger)
+                    waiting.inhibitableUntil.map { self.now <= $0 } ?? false && runbook.isInhibited(waiting.trigger)
                 }
             )
         }
-        guard self.getsAcquainted() else {
+        guard self.ensureGuardRailInputs() else {
             return true
         }
         let busy = Set(
@@ -172,7 +178,7 @@ extension MonitorMachine {
         while let (index, waiting) = self.alerts.next(for: name, from: place, at: self.now, busy: taken) {
             let cause = GuardRails.Cause(waiting)
             let verdict =
-                self.holdForFlaps(waiting)
+                self.holdForFlapping(waiting)
                 ?? self.guardRails.verdict(on: self.runbooks[self.position(of: name)], cause, at: self.now)
             if case .hold(let why, let until, let onlySubject) = verdict {
                 self.hold(waiting, because: why, until: until)
@@ -188,7 +194,7 @@ extension MonitorMachine {
             place = index
             if self.follow(verdict, waiting), let concern = waiting.concern {
                 taken.insert(concern)
-                place = self.answerTwins(of: waiting) ? 0 : place
+                place = self.answerDuplicates(of: waiting) ? 0 : place
             }
         }
         self.alertHoldUntil[name] = self.alerts.wakeAt(for: name, after: self.now)
@@ -196,19 +202,19 @@ extension MonitorMachine {
     }
 
     /// Defers an alert that passes a flapping node to its runbook, until the node is stable.
-    private func holdForFlaps(_ waiting: AlertQueue.Waiting) -> GuardRails.Verdict? {
+    private func holdForFlapping(_ waiting: AlertQueue.Waiting) -> GuardRails.Verdict? {
         guard !self.flaps.flapping.isEmpty else {
             return nil
         }
         let values = waiting.values.values
-        let node = self.flaps.flapping.filter { name in values.contains { self.mayMean($0, name) } }.min()
+        let node = self.flaps.flapping.filter { name in values.contains { self.mayRefer($0, name) } }.min()
         return node.flatMap { self.flaps.text($0, self.settings) }.map {
             .hold(because: $0, until: self.flaps.wakeAt(self.settings), onlySubject: true)
         }
     }
 
     /// Whether a label contains the node's name or host, and its port does not select another node on that host.
-    private func mayMean(_ label: String, _ name: NodeName) -> Bool {
+    private func mayRefer(_ label: String, _ name: NodeName) -> Bool {
         let host = String(label.prefix { $0 != ":" })
         guard let node = self.inventory[name], host == name.text || host == node.host || label == node.host else {
             return false
@@ -222,28 +228,28 @@ extension MonitorMachine {
     /// Answers with one run all queued alerts that differ only in labels that the runbook does not read.
     ///
     /// Returns whether there were any.
-    private mutating func answerTwins(of first: AlertQueue.Waiting) -> Bool {
-        let twins = self.alerts.remove(for: first.accepted.runbook) {
+    private mutating func answerDuplicates(of first: AlertQueue.Waiting) -> Bool {
+        let duplicateAlerts = self.alerts.remove(for: first.accepted.runbook) {
             $0.concern == first.concern && $0.subject != first.subject && $0.trigger == first.trigger
                 && $0.trigger.kind == .alert
         }
-        if !twins.isEmpty {
-            self.starting[Start(runbook: first.accepted.runbook, subject: first.concern)]?.twins =
-                Dictionary(twins.map { ($0.subject, $0.accepted.alert.began) }) { $1 }
+        if !duplicateAlerts.isEmpty {
+            self.starting[Start(runbook: first.accepted.runbook, subject: first.concern)]?.duplicateAlerts =
+                Dictionary(duplicateAlerts.map { ($0.subject, $0.accepted.alert.began) }) { $1 }
             self.effects.append(
                 .answer(
-                    twins.map(\.accepted.number),
+                    duplicateAlerts.map(\.accepted.number),
                     "deduplicated: the run for \(first.accepted.alert.text) also covers it"
                 )
             )
         }
-        return !twins.isEmpty
+        return !duplicateAlerts.isEmpty
     }
 
     /// Describes the occurrence counts of the alerts that must occur several times.
     func alertCounts(of runbook: String) -> [String] {
         (self.runbooks.first { $0.name == runbook }?.plan.alerts ?? []).enumerated().compactMap { place, trigger in
-            self.comings[runbook]?.text(place, trigger.times, at: self.now).map { "'\(trigger.text)' \($0)" }
+            self.occurrences[runbook]?.text(place, trigger.times, at: self.now).map { "'\(trigger.text)' \($0)" }
         }
     }
 
@@ -259,7 +265,7 @@ extension MonitorMachine {
     private mutating func hold(_ waiting: AlertQueue.Waiting, because why: String, until end: Instant?) {
         let name = waiting.accepted.runbook
         let reason = "\(self.reason(waiting)); \(why)"
-        self.tellThatItWaits(
+        self.notifyOfWait(
             self.runbooks[self.position(of: name)],
             "'\(name)' is delayed: \(reason)",
             until: end
@@ -279,11 +285,11 @@ extension MonitorMachine {
             let text = "'autonomy: observe' only notifies, so no run was started"
             self.answer(waiting, .observed, "\(reason); \(text)")
             let parameters = try? runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
-            self.tellWhatItWouldDo(runbook, parameters ?? runbook.parameters, reason)
+            self.notifyOfPlannedRun(runbook, parameters ?? runbook.parameters, reason)
             return false
         case .refuse(let why):
             self.answer(waiting, .refused, "\(reason); \(why)")
-            self.tellThatItIsRefused(runbook, reason, why)
+            self.notifyOfRefusal(runbook, reason, why)
             return false
         case .hold: preconditionFailure("whoever is held stays in line, which judgeAlerts sees to")
         }
@@ -298,7 +304,7 @@ extension MonitorMachine {
             return true
         } catch {
             self.answer(waiting, .refused, "\(reason); \(error.text)")
-            self.tellThatItIsRefused(runbook, reason, error.text)
+            self.notifyOfRefusal(runbook, reason, error.text)
             return false
         }
     }

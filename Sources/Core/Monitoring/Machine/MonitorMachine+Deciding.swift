@@ -16,7 +16,7 @@ extension MonitorMachine {
             guard !self.isIdleAsBefore(index) else {
                 continue
             }
-            let hasAlerts = self.judgeAlerts(index)
+            let hasAlerts = self.evaluateAlerts(index)
             let runbook = self.runbooks[index]
             guard !runbook.fired.isEmpty else {
                 self.holdUntil[runbook.name] = nil
@@ -25,8 +25,8 @@ extension MonitorMachine {
                 }
                 continue
             }
-            if !self.starting.keys.contains(where: { $0.runbook == runbook.name }), self.getsAcquainted() {
-                self.judgeFirings(index)
+            if !self.starting.keys.contains(where: { $0.runbook == runbook.name }), self.ensureGuardRailInputs() {
+                self.evaluateFirings(index)
             }
         }
     }

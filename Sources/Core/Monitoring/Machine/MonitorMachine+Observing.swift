@@ -8,18 +8,18 @@ import RunVocabulary
 /// Implements `autonomy: observe`, which plans a run and notifies operators instead of starting it.
 extension MonitorMachine {
     /// The maximum number of actions in a notification, which may be read on a phone.
-    private static let actsTold = 8
+    private static let maxActionsListed = 8
     /// The minimum interval between plans, so that an alert storm does not compute one for every alert.
     private static let planningPause = Milliseconds.seconds(1)
 
-    mutating func tellWhatItWouldDo(_ runbook: WatchedRunbook, _ parameters: [String: Fact], _ reason: String) {
+    mutating func notifyOfPlannedRun(_ runbook: WatchedRunbook, _ parameters: [String: Fact], _ reason: String) {
         var text = "'\(runbook.name)' would start, but it has 'autonomy: observe'. "
         text += "\(self.troubles(of: runbook))Trigger: \(reason)."
         if self.plannedAt[runbook.name].map({ $0 + Self.planningPause <= self.now }) ?? true {
             self.plannedAt[runbook.name] = self.now
             text += " \(self.plan(runbook, parameters))"
         }
-        self.tell(runbook.plan.severity, runbook.name, text, .decision)
+        self.notify(runbook.plan.severity, runbook.name, text, .decision)
     }
 
     private func plan(_ runbook: WatchedRunbook, _ parameters: [String: Fact]) -> String {
@@ -31,8 +31,10 @@ extension MonitorMachine {
             requestedBy: "selfheal"
         )
         let acts = PlanPreview(of: binding).steps.compactMap(\.change)
-        let more = acts.count > Self.actsTold ? ["\(acts.count - Self.actsTold) more (see 'selfheal plan')"] : []
-        let list = (acts.prefix(Self.actsTold) + more).joined(separator: "; ")
+        let more =
+            acts.count > Self.maxActionsListed
+            ? ["\(acts.count - Self.maxActionsListed) more (see 'selfheal plan')"] : []
+        let list = (acts.prefix(Self.maxActionsListed) + more).joined(separator: "; ")
         return acts.isEmpty ? "A run would change nothing." : "Possible actions: \(list)."
     }
 }
@@ -40,13 +42,13 @@ extension MonitorMachine {
 extension PlanPreview.Step {
     /// A description such as `'stop_them' (stops) on kafka1 and kafka2`, or `nil` for a step that changes nothing.
     fileprivate var change: String? {
-        guard let effect = self.state.action.acting?.effect, effect.changesTheWorld, !self.isUndo else {
+        guard let effect = self.state.action.acting?.effect, effect.isMutating, !self.isUndo else {
             return nil
         }
         let place =
             switch self.targets {
-            case .nodes(let nodes): " on \(nodes.enumeration)"
-            case .computed(_, let most, let nodes): " on at most \(most) of \(nodes.enumeration)"
+            case .nodes(let nodes): " on \(nodes.abbreviatedList)"
+            case .computed(_, let most, let nodes): " on at most \(most) of \(nodes.abbreviatedList)"
             case nil: ""
             }
         return "'\(self.state.step)' (\(effect.rawValue))\(place)"

@@ -20,7 +20,7 @@ extension MonitorMachine {
         triggered.subject = start.subject
         triggered.alert = beginning?.alert?.subject
         triggered.alertBegan = beginning?.alert?.began ?? ""
-        triggered.twins = beginning?.twins ?? [:]
+        triggered.duplicateAlerts = beginning?.duplicateAlerts ?? [:]
         triggered.resolvedAlert = beginning?.resolvedAlert
         triggered.isForCondition = beginning.map { $0.alert == nil } ?? false
         triggered.locks = beginning?.locks ?? []
@@ -53,7 +53,7 @@ extension MonitorMachine {
         isAnyway: Bool,
         locking locks: [String]
     ) {
-        if !isAnyway, let refusal = self.guardRails.refusal(ofRunByHand: runbook) {
+        if !isAnyway, let refusal = self.guardRails.refusal(ofManualRun: runbook) {
             self.effects.append(.decline(run, refusal))
             return
         }
@@ -65,7 +65,7 @@ extension MonitorMachine {
             let reason = "\(person) requested run \(run)"
             self.decide(Decision(runbook: runbook, kind: .started, at: self.now, reason: reason))
         }
-        self.effects.append(.carryOut(run))
+        self.effects.append(.execute(run))
     }
 
     /// Handles an approval to start a run.
@@ -82,38 +82,38 @@ extension MonitorMachine {
             return known.person == nil
                 ? "'\(known.runbook)' is no longer loaded, so its guard rails cannot be checked" : nil
         }
-        guard self.getsAcquainted() else {
+        guard self.ensureGuardRailInputs() else {
             return "the daemon is still running its first health checks"
         }
-        self.update(run) { ($0.isWaiting, $0.placeKeptUntil) = (true, nil) }
+        self.update(run) { ($0.isWaiting, $0.slotReservedUntil) = (true, nil) }
         if let obstacle = self.guardRails.obstacle(to: known, of: runbook, at: self.now) {
             return obstacle
         }
-        if case .hold(let why, _, _)? = self.guardRails.holdForPlace(at: self.now, isApproved: true) {
-            self.update(run) { $0.wantsPlace = true }
+        if case .hold(let why, _, _)? = self.guardRails.concurrencyHold(at: self.now, isApproved: true) {
+            self.update(run) { $0.needsSlot = true }
             return why
         }
-        let end = self.now + Self.placeKeeping
-        self.update(run) { ($0.placeKeptUntil, $0.placeOfferedUntil, $0.wantsPlace) = (end, nil, false) }
+        let end = self.now + Self.slotReservation
+        self.update(run) { ($0.slotReservedUntil, $0.slotOfferedUntil, $0.needsSlot) = (end, nil, false) }
         return nil
     }
 
     /// How long a slot stays reserved, which is far longer than journaling a vote takes.
-    private static let placeKeeping = Milliseconds.seconds(5)
+    private static let slotReservation = Milliseconds.seconds(5)
 
     /// The reason that our own connectivity is suspect, or `nil`.
-    package var blindness: String? {
-        GuardRails.blindness(self.health, of: self.schedule.nodes.count)
+    package var connectivityProblem: String? {
+        GuardRails.connectivityProblem(self.health, of: self.schedule.nodes.count)
     }
 
     /// Returns the run that was already started for this failure, possibly by a previous daemon.
     func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
         firing.run
             ?? self.runs.first { run in
-                guard run.runbook == runbook, run.isForCondition, !run.wasTold, run.subject == firing.subject else {
+                guard run.runbook == runbook, run.isForCondition, !run.wasNotified, run.subject == firing.subject else {
                     return false
                 }
-                return run.isTakenUp
+                return run.isResumed
                     ? run.ended.map { firing.since <= $0 } ?? true
                     : firing.since + firing.trigger.holdsFor <= run.began && run.began < self.inheritedAt
             }?.run
@@ -122,16 +122,16 @@ extension MonitorMachine {
     mutating func startFailed(_ start: Start, _ reason: String) {
         self.starting[start] = nil
         let runbook = start.runbook
-        self.tell(.critical, runbook, "'\(runbook)' was triggered but could not start: \(reason)")
+        self.notify(.critical, runbook, "'\(runbook)' was triggered but could not start: \(reason)")
         self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: reason))
     }
 
     /// Notifies operators that a run is in doubt, once per wait, because many commands of a batch may be in doubt
     /// together.
-    mutating func tellOfDoubt(_ run: RunID, _ message: String) {
-        if let known = self.runs.last(where: { $0.run == run }), !known.isDoubtTold {
-            self.update(run) { $0.isDoubtTold = true }
-            self.tell(.critical, known.runbook, message)
+    mutating func notifyOfDoubt(_ run: RunID, _ message: String) {
+        if let known = self.runs.last(where: { $0.run == run }), !known.isDoubtNotified {
+            self.update(run) { $0.isDoubtNotified = true }
+            self.notify(.critical, known.runbook, message)
         }
     }
 
@@ -141,31 +141,31 @@ extension MonitorMachine {
             triggered.ended = now
             triggered.outcome = outcome
         }
-        self.offerPlace()
+        self.offerSlot()
         guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
         else {
             return
         }
         if outcome != .succeeded, outcome != .notNeeded,
             let runbook = self.runbooks.first(where: { $0.name == known.runbook }),
-            case .hold(let why, _, _)? = self.guardRails.holdForFailures(runbook, at: now)
+            case .hold(let why, _, _)? = self.guardRails.circuitBreakerHold(runbook, at: now)
         {
-            self.tell(.critical, known.runbook, "Automatic starts of '\(known.runbook)' are suspended: \(why).")
+            self.notify(.critical, known.runbook, "Automatic starts of '\(known.runbook)' are suspended: \(why).")
         }
         self.planToSeeWhetherItHelped(run)
     }
 
     /// Offers a free slot to the first approved run that was turned away by the concurrency limit.
-    mutating func offerPlace() {
-        guard let index = self.runs.indices.first(where: { self.runs[$0].wantsPlace && self.runs[$0].ended == nil }),
-            self.guardRails.holdForPlace(at: self.now) == nil
+    mutating func offerSlot() {
+        guard let index = self.runs.indices.first(where: { self.runs[$0].needsSlot && self.runs[$0].ended == nil }),
+            self.guardRails.concurrencyHold(at: self.now) == nil
         else {
             return
         }
-        self.runs[index].wantsPlace = false
-        self.runs[index].placeOfferedUntil = self.now + Self.placeOffer
+        self.runs[index].needsSlot = false
+        self.runs[index].slotOfferedUntil = self.now + Self.placeOffer
         let run = self.runs[index]
-        self.tell(
+        self.notify(
             .warning,
             run.runbook,
             "A run slot is now free, and is reserved for \(Self.placeOffer). Approve run \(run.run) again."
@@ -180,13 +180,13 @@ extension MonitorMachine {
             return
         }
         // Allow enough probes for the hysteresis to change each node's health.
-        let looks = max(self.settings.downAfter, self.settings.upAfter) + 1
+        let healthChecks = max(self.settings.downAfter, self.settings.upAfter) + 1
         let subject = known.isForCondition ? known.subject : nil
         self.afterwards[Start(runbook: known.runbook, subject: subject)] = Afterwards(
             run: run,
             outcome: outcome,
             ended: known.last,
-            at: self.now + self.settings.every * looks + self.settings.timeout
+            at: self.now + self.settings.every * healthChecks + self.settings.timeout
         )
     }
 
@@ -209,7 +209,7 @@ extension MonitorMachine {
             let text =
                 "ended as \(after.outcome.rawValue), but its trigger '\(holding.trigger.condition.text)' has "
                 + "been true for \(span)"
-            self.tell(
+            self.notify(
                 .critical,
                 name,
                 "Run \(after.run) of '\(name)' \(text). The runbook will not start again until the trigger "

@@ -20,7 +20,7 @@ extension MonitorMachine {
                 + "\(self.now.elapsed(since: first.lastSeen).rounded) ago"
             self.effects.append(.note(.expired(expired.map(\.accepted.number), runbook: first.runbook, text)))
             self.decide(Decision(runbook: first.runbook, kind: .refused, at: self.now, reason: text))
-            self.tell(
+            self.notify(
                 .warning,
                 first.runbook,
                 "'\(first.runbook)' was not started: \(text). The alert is accepted again if the sender repeats it.",
@@ -32,18 +32,19 @@ extension MonitorMachine {
 
     /// Applies resolved alerts, given by their subjects, to the runs that they started.
     mutating func resolveRuns(by resolved: [String: Alert]) {
-        let firing = { (twins: [String: String]) in twins.filter { resolved[$0.key]?.ends(whatBegan: $0.value) != true }
+        let firing = { (duplicateAlerts: [String: String]) in
+            duplicateAlerts.filter { resolved[$0.key]?.ends(incidentStart: $0.value) != true }
         }
         for (start, beginning) in self.starting {
-            self.starting[start]?.twins = firing(beginning.twins)
-            if let alert = beginning.alert, resolved[alert.subject]?.ends(whatBegan: alert.began) ?? false {
+            self.starting[start]?.duplicateAlerts = firing(beginning.duplicateAlerts)
+            if let alert = beginning.alert, resolved[alert.subject]?.ends(incidentStart: alert.began) ?? false {
                 self.starting[start]?.resolvedAlert = alert.text
             }
         }
         for index in self.runs.indices where self.runs[index].ended == nil {
             let run = self.runs[index]
-            self.runs[index].twins = firing(run.twins)
-            guard let alert = run.alert.flatMap({ resolved[$0] }), alert.ends(whatBegan: run.alertBegan) else {
+            self.runs[index].duplicateAlerts = firing(run.duplicateAlerts)
+            guard let alert = run.alert.flatMap({ resolved[$0] }), alert.ends(incidentStart: run.alertBegan) else {
                 continue
             }
             self.runs[index].resolvedAlert = alert.text
@@ -51,7 +52,7 @@ extension MonitorMachine {
                 continue
             }
             self.effects.append(.note(.cleared(run.run, alert.text)))
-            self.tell(
+            self.notify(
                 .info,
                 run.runbook,
                 "The trigger of run \(run.run) of '\(run.runbook)' has resolved: \(alert.text). The run "
@@ -72,19 +73,19 @@ extension MonitorMachine {
             self.runs[index].isWithdrawn = true
             let reason = "\(alert) resolved before the run was approved"
             self.effects.append(.note(.withdrawn(run.run, reason)))
-            self.tell(.info, run.runbook, "Run \(run.run) of '\(run.runbook)' is cancelled: \(reason).")
+            self.notify(.info, run.runbook, "Run \(run.run) of '\(run.runbook)' is cancelled: \(reason).")
         }
     }
 
     /// A run with a kept place has its approval, although the vote may not be journaled yet.
     private func awaitsApproval(_ run: KnownRun) -> Bool {
-        run.isAsked && (run.placeKeptUntil.map { $0 <= self.now } ?? true)
+        run.isAsked && (run.slotReservedUntil.map { $0 <= self.now } ?? true)
     }
 }
 
 extension KnownRun {
     /// The text of its alert, if that and every other alert that it answers have resolved.
     var obsoleteAlert: String? {
-        self.twins.isEmpty ? self.resolvedAlert : nil
+        self.duplicateAlerts.isEmpty ? self.resolvedAlert : nil
     }
 }

@@ -7,7 +7,7 @@ import RunVocabulary
 /// Applies the guard rails' verdicts to conditions that have fired.
 extension MonitorMachine {
     /// Acts on the first firing that is not deferred, so that one subject's cooldown does not block the others.
-    mutating func judgeFirings(_ index: Int) {
+    mutating func evaluateFirings(_ index: Int) {
         let runbook = self.runbooks[index]
         let verdicts = runbook.firings.map {
             ($0, self.guardRails.verdict(on: runbook, GuardRails.Cause($0), at: self.now))
@@ -52,13 +52,13 @@ extension MonitorMachine {
                     "\(reason); 'autonomy: observe' only notifies, so no run was started"
                 )
             )
-            self.tellWhatItWouldDo(runbook, parameters, reason)
+            self.notifyOfPlannedRun(runbook, parameters, reason)
         case .refuse(let why):
             self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"))
-            self.tellThatItIsRefused(runbook, reason, why)
+            self.notifyOfRefusal(runbook, reason, why)
         case .hold(let why, let until, _):
             self.holdUntil[runbook.name] = until
-            self.tellThatItWaits(
+            self.notifyOfWait(
                 runbook,
                 "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(reason)",
                 until: until
@@ -87,19 +87,19 @@ extension MonitorMachine {
             }
         var plan = runbook.plan
         if let why {
-            guard !self.settings.askFrom.isEmpty else {
+            guard !self.settings.entryApprovers.isEmpty else {
                 let obstacle =
                     "the start needs approval (\(why)), but no approver is configured; add 'watch: { ask: { "
                     + "from: [role:on_call] } }'"
                 self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(obstacle)"))
-                self.tellThatItIsRefused(runbook, reason, obstacle)
+                self.notifyOfRefusal(runbook, reason, obstacle)
                 return false
             }
             // The number of nodes that will be down at approval time is not known yet.
             plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
-                self.settings.askFrom,
-                for: self.settings.askFor,
-                telling: self.settings.channels,
+                self.settings.entryApprovers,
+                for: self.settings.approvalTimeout,
+                notifying: self.settings.channels,
                 because: "Start '\(plan.title)'? \(self.troubles(of: runbook))Trigger: \(reason). Approval is needed "
                     + "because \(why)."
             )
@@ -133,7 +133,7 @@ extension MonitorMachine {
     func troubles(of runbook: WatchedRunbook) -> String {
         func sentence(_ words: String, _ health: HealthModel.Health) -> String {
             let nodes = runbook.scope.filter { self.health(of: $0) == health }.sorted()
-            return nodes.isEmpty ? "" : "\(words): \(nodes.enumeration). "
+            return nodes.isEmpty ? "" : "\(words): \(nodes.abbreviatedList). "
         }
         return sentence("Not serving", .down) + sentence("Unreachable", .unknown)
     }

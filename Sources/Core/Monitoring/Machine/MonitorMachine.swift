@@ -28,7 +28,7 @@ package struct MonitorMachine: Hashable, Sendable {
     var runbooks: [WatchedRunbook]
     var alerts = AlertQueue()
     /// The occurrence counts of alerts that must occur several times, by runbook.
-    var comings: [String: OccurrenceCounter] = [:]
+    var occurrences: [String: OccurrenceCounter] = [:]
     private var timetable: CronTriggers
     private let watchedUntil: Instant?
     private(set) var flaps = FlapDetector()
@@ -42,7 +42,7 @@ package struct MonitorMachine: Hashable, Sendable {
     private(set) var decided: [Decision.Kind?]
     package var history = DecisionHistory()
     /// The times at which operators were last notified that a runbook is waiting or that its trigger is unknown.
-    var tellings = ReminderSchedule()
+    var reminders = ReminderSchedule()
     /// The time at which each deferred runbook is reevaluated.
     var holdUntil: [String: Instant] = [:]
     /// The time at which each runbook's deferred alerts are reevaluated.
@@ -59,11 +59,11 @@ package struct MonitorMachine: Hashable, Sendable {
     private(set) var inheritedAt = Instant(milliseconds: 0)
     private var clockOffset = Milliseconds.zero
     /// Alerts that match no runbook since a configuration change, with the end of their grace period.
-    var strays: [Stray] = []
+    var unmatchedAlerts: [Stray] = []
     /// The time of the last planned-run notification for each runbook in observe mode.
     var plannedAt: [String: Instant] = [:]
-    var wasBlind = false
-    var voice = NotificationRateLimiter()
+    var wasConnectivitySuspect = false
+    var rateLimiter = NotificationRateLimiter()
     package private(set) var now = Instant(milliseconds: 0)
     /// The time at which `clockReached` is due, or `nil` before the first event.
     package private(set) var wakeAt: Instant?
@@ -84,7 +84,7 @@ package struct MonitorMachine: Hashable, Sendable {
         let locks: [String]
         let isAsked: Bool
         /// These two are passed on to the ``KnownRun``.
-        var twins: [String: String] = [:]
+        var duplicateAlerts: [String: String] = [:]
         var resolvedAlert: String?
     }
 
@@ -153,7 +153,7 @@ package struct MonitorMachine: Hashable, Sendable {
         // A start that was refused for lack of approvers is reevaluated once there are some.
         let isSameView =
             inventory == self.inventory && settings.staleAfter == self.settings.staleAfter
-            && settings.askFrom.isEmpty == self.settings.askFrom.isEmpty
+            && settings.entryApprovers.isEmpty == self.settings.entryApprovers.isEmpty
         let nodes = self.schedule.nodes
         self.schedule = self.schedule.adjusted(to: inventory, settings, at: self.now)
         let members = Set(self.schedule.nodes)
@@ -169,11 +169,11 @@ package struct MonitorMachine: Hashable, Sendable {
                     return same
                 }
                 // Its nodes must be probed again, but the failure episode continues.
-                var heir = runbook
+                var successor = runbook
                 let memory = old.first { $0.name == runbook.name }?.memory ?? [:]
-                heir.inherit(memory, until: same?.scope == runbook.scope ? end : nil)
-                heir.inheritEpisodes(memory, watchedUntil: moment)
-                return heir
+                successor.inherit(memory, until: same?.scope == runbook.scope ? end : nil)
+                successor.inheritEpisodes(memory, watchedUntil: moment)
+                return successor
             }
         )
         self.timetable = self.timetable.adjusted(to: self.runbooks, zones: zones, at: self.now)
@@ -190,12 +190,12 @@ package struct MonitorMachine: Hashable, Sendable {
         self.history.keep(names)
         self.holdUntil = self.holdUntil.filter { names.contains($0.key) }
         self.alertHoldUntil = [:]
-        self.take((self.strays.map(\.accepted) + self.alerts.takeAll()).sorted { $0.number < $1.number })
+        self.take((self.unmatchedAlerts.map(\.accepted) + self.alerts.takeAll()).sorted { $0.number < $1.number })
         return self.handle(.clockReached(at: self.now))
     }
 
     /// Computes the next wake-up once per event, because a computed property would make callers copy the machine.
-    private mutating func setAlarm() {
+    private mutating func updateWakeTime() {
         var soonest = Soonest()
         soonest.add(self.schedule.wakeAt)
         soonest.add(self.timetable.wakeAt)
@@ -232,7 +232,9 @@ package struct MonitorMachine: Hashable, Sendable {
     /// A condition counts as continuously true only if that daemon stopped very recently.
     package mutating func inherit(_ memory: [String: ConditionSnapshot], at moment: Instant) {
         self.flaps.inherit(memory, of: self.schedule.nodes)
-        let isRecent = self.watchedUntil.map { moment.elapsed(since: $0) <= self.settings.staleAfter + Self.markPause }
+        let isRecent = self.watchedUntil.map {
+            moment.elapsed(since: $0) <= self.settings.staleAfter + Self.livenessInterval
+        }
         let end = isRecent ?? false ? moment + self.settings.staleAfter : nil
         for index in self.runbooks.indices {
             self.runbooks[index].inherit(memory, until: end)
@@ -241,7 +243,7 @@ package struct MonitorMachine: Hashable, Sendable {
     }
 
     /// The maximum age of the persisted liveness timestamp while the daemon is running.
-    private static let markPause = Milliseconds.seconds(30)
+    private static let livenessInterval = Milliseconds.seconds(30)
 
     /// The last decision on each runbook, by name.
     package func decision(on runbook: String) -> Decision? {
@@ -264,7 +266,7 @@ package struct MonitorMachine: Hashable, Sendable {
     }
 
     /// Whether every node has been probed.
-    package var hasSeenAll: Bool {
+    package var hasProbedAllNodes: Bool {
         self.health.seen == self.schedule.nodes.count
     }
 
@@ -281,13 +283,13 @@ package struct MonitorMachine: Hashable, Sendable {
             self.timetable.begin(at: self.now, watchedUntil: self.watchedUntil)
             self.heartbeatAt = self.settings.heartbeat.map { self.now + $0 }
             self.keepTime()
-            if self.runs.contains(where: \.isTakenUp) {
+            if self.runs.contains(where: \.isResumed) {
                 // Alerts cannot start runs until our connectivity is known.
-                self.schedule.hurry(self.health)
+                self.schedule.expedite(self.health)
             }
         case .clockReached: self.clockReached()
         case .clockWasSet(let offset, _): self.clockWasSet(ahead: offset)
-        case .looked(let reports, let monitor, _): self.looked(reports, by: monitor)
+        case .healthChecked(let reports, let monitor, _): self.healthChecked(reports, by: monitor)
         case .alerted(let alerts, _): self.take(alerts, areNew: true)
         case .repeated(let alerts, _):
             self.alerts.refresh(alerts, at: self.now, expiringAfter: self.settings.alertExpiry)
@@ -299,13 +301,13 @@ package struct MonitorMachine: Hashable, Sendable {
         case .runWaits(let run, let isWaiting, _):
             self.update(run) { known in
                 known.isWaiting = isWaiting
-                known.placeKeptUntil = nil
+                known.slotReservedUntil = nil
                 known.isAsked = known.isAsked && isWaiting
-                known.isDoubtTold = known.isDoubtTold && isWaiting
+                known.isDoubtNotified = known.isDoubtNotified && isWaiting
             }
             self.withdrawResolvedRuns()
-            self.offerPlace()
-        case .runDoubts(let run, let message, _): self.tellOfDoubt(run, message)
+            self.offerSlot()
+        case .runInDoubt(let run, let message, _): self.notifyOfDoubt(run, message)
         case .runEnded(let run, let outcome, let hasActed, let hasLeftDoubt, _):
             self.update(run) { ($0.hasActed, $0.hasLeftDoubt) = (hasActed, hasLeftDoubt) }
             self.runEnded(run, outcome)
@@ -322,9 +324,9 @@ package struct MonitorMachine: Hashable, Sendable {
         }
         self.expireAlerts()
         self.judge()
-        self.tellWhatCannotBeTold()
-        self.schedule.addDueLooks(to: &self.effects, at: self.now)
-        self.setAlarm()
+        self.notifyOfUnknownTriggers()
+        self.schedule.addDueProbes(to: &self.effects, at: self.now)
+        self.updateWakeTime()
         defer { self.effects = [] }
         return self.effects
     }
@@ -349,7 +351,7 @@ package struct MonitorMachine: Hashable, Sendable {
         }
         self.giveUpStrays()
         self.seeWhetherItHelped()
-        self.sayThatWeLive()
+        self.sendHeartbeat()
     }
 
     /// The wall-clock time up to which all cron occurrences have been handled.
@@ -362,7 +364,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.clockOffset = offset
         self.timetable.clockWasSet(ahead: offset, at: self.now)
         self.keepTime()
-        self.tell(
+        self.notify(
             .warning,
             nil,
             "The system clock was set \(jump < 0 ? "back" : "forward") by "
@@ -374,7 +376,7 @@ package struct MonitorMachine: Hashable, Sendable {
     /// Sends the heartbeat notification if it is due.
     ///
     /// A missing heartbeat shows that the daemon is down.
-    private mutating func sayThatWeLive() {
+    private mutating func sendHeartbeat() {
         guard let due = self.heartbeatAt, due <= self.now, let pause = self.settings.heartbeat else {
             return
         }
@@ -383,7 +385,7 @@ package struct MonitorMachine: Hashable, Sendable {
             separator: ", "
         )
         let began = self.runs.count { $0.person == nil && self.now.elapsed(since: $0.began) <= pause }
-        self.tell(
+        self.notify(
             .info,
             nil,
             "Heartbeat: monitoring \(self.schedule.nodes.count.counted("node")) (\(counts)). Triggered runs "
@@ -402,8 +404,8 @@ package struct MonitorMachine: Hashable, Sendable {
         }
         let due = self.timetable.due(at: self.now)
         self.effects += due.missed.map { .note(.missed(runbook: $0.runbook, $0.text)) }
-        if !due.wishes.isEmpty {
-            self.effects.append(.accept(due.wishes))
+        if !due.runRequests.isEmpty {
+            self.effects.append(.accept(due.runRequests))
         }
     }
 
@@ -426,7 +428,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.flaps.flapping
     }
 
-    private mutating func looked(_ reports: [ProbeReport], by monitor: String) {
+    private mutating func healthChecked(_ reports: [ProbeReport], by monitor: String) {
         for report in reports {
             // Ignore a node that was removed in the meantime.
             guard let node = report.target, let place = self.schedule.answered(node, by: monitor) else {
@@ -439,9 +441,9 @@ package struct MonitorMachine: Hashable, Sendable {
                 continue
             }
             let facts = self.book.take(report.facts, about: node, by: monitor, at: self.now)
-            let (health, news) = self.health.see(node, report.facts, by: monitor, among: monitors)
-            if let news {
-                self.isNews(news, of: node, facts)
+            let (health, change) = self.health.see(node, report.facts, by: monitor, among: monitors)
+            if let change {
+                self.hasChanged(change, of: node, facts)
             }
             var seen = NodeObservation(node: node, facts: facts, health: health?.fact)
             if self.flaps.flapping.contains(node), let text = self.flaps.text(node, self.settings) {
@@ -451,18 +453,18 @@ package struct MonitorMachine: Hashable, Sendable {
                 self.runbooks[index].observe(seen, at: self.now)
             }
         }
-        self.sayWhetherWeSee()
+        self.logConnectivity()
         for index in self.runbooks.indices where self.runbooks[index].isBehind {
             self.runbooks[index].clockReached(at: self.now)
         }
-        self.tellWhatIsOver()
+        self.notifyOfResolvedTriggers()
     }
 
-    private mutating func isNews(_ news: HealthModel.Health, of node: NodeName, _ facts: [String: Fact]) {
-        self.effects.append(.note(.health(node, news, problem: HealthModel.reason(in: facts))))
+    private mutating func hasChanged(_ change: HealthModel.Health, of node: NodeName, _ facts: [String: Fact]) {
+        self.effects.append(.note(.health(node, change, problem: HealthModel.reason(in: facts))))
         if self.flaps.changed(node, at: self.now, self.settings), let text = self.flaps.text(node, self.settings) {
             self.effects.append(.note(.flapping(node, text)))
-            self.tell(
+            self.notify(
                 .warning,
                 nil,
                 "\(text). Its health counts as unknown until it is stable, so it triggers no runs."
@@ -473,16 +475,16 @@ package struct MonitorMachine: Hashable, Sendable {
     /// Notifies a run, once, that its condition is no longer true.
     ///
     /// The run continues, because its own probes decide whether it is still needed.
-    private mutating func tellWhatIsOver() {
+    private mutating func notifyOfResolvedTriggers() {
         for index in self.runs.indices
-        where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasTold {
+        where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasNotified {
             let run = self.runs[index]
             guard let runbook = self.runbooks.first(where: { $0.name == run.runbook }),
                 let over = runbook.end(of: run.subject)
             else {
                 continue
             }
-            self.runs[index].wasTold = true
+            self.runs[index].wasNotified = true
             self.effects.append(.note(.cleared(run.run, over)))
         }
     }
@@ -505,9 +507,9 @@ package struct MonitorMachine: Hashable, Sendable {
     /// Returns whether the guard rails have their inputs, and requests the missing ones at once.
     ///
     /// They are missing right after startup.
-    mutating func getsAcquainted() -> Bool {
-        guard self.hasSeenAll else {
-            self.schedule.hurry(self.health)
+    mutating func ensureGuardRailInputs() -> Bool {
+        guard self.hasProbedAllNodes else {
+            self.schedule.expedite(self.health)
             return false
         }
         return self.settings.load == nil || self.load != nil || self.began + self.settings.staleAfter <= self.now

@@ -18,8 +18,8 @@ struct NotificationRateLimiter: Hashable, Sendable {
 
         fileprivate var limit: Int {
             switch self {
-            case .decision: MonitorSettings.tellLimit / 2
-            case .usual, .critical: MonitorSettings.tellLimit
+            case .decision: MonitorSettings.notificationLimit / 2
+            case .usual, .critical: MonitorSettings.notificationLimit
             }
         }
     }
@@ -33,12 +33,19 @@ struct NotificationRateLimiter: Hashable, Sendable {
     /// Returns the message to send, or `nil` if it is rate-limited.
     ///
     /// The first message on a topic is exempt from the quota.
-    mutating func say(_ message: String, _ weight: Weight, on topic: String? = nil, at moment: Instant) -> String? {
-        var moments = self.said[weight, default: []].filter { moment.elapsed(since: $0) < MonitorSettings.tellWindow }
-        let isNews = topic.map {
-            self.topics[$0].map { moment.elapsed(since: $0) >= MonitorSettings.tellWindow } ?? true
+    mutating func admitNotice(
+        _ message: String,
+        _ weight: Weight,
+        on topic: String? = nil,
+        at moment: Instant
+    ) -> String? {
+        var moments = self.said[weight, default: []].filter {
+            moment.elapsed(since: $0) < MonitorSettings.notificationWindow
         }
-        guard moments.count < weight.limit || isNews == true else {
+        let hasChanged = topic.map {
+            self.topics[$0].map { moment.elapsed(since: $0) >= MonitorSettings.notificationWindow } ?? true
+        }
+        guard moments.count < weight.limit || hasChanged == true else {
             self.swallowed += 1
             return nil
         }
@@ -58,7 +65,7 @@ struct ReminderSchedule: Hashable, Sendable {
     private struct Reminder: Hashable, Sendable {
         var at: Instant
         /// Whether the notification was about the current wait and not an earlier one.
-        var isOfThis = true
+        var isCurrentWait = true
     }
 
     private var waiting: [String: Reminder] = [:]
@@ -75,10 +82,10 @@ struct ReminderSchedule: Hashable, Sendable {
             self.waiting[runbook] = Reminder(at: moment)
             return true
         }
-        let isOfThis = last.isOfThis && !isNew
-        self.waiting[runbook]?.isOfThis = isOfThis
-        let pause = isOfThis ? Self.reminder : MonitorSettings.tellWindow
-        guard isNew || isOpen || !isOfThis, moment.elapsed(since: last.at) >= pause else {
+        let isCurrentWait = last.isCurrentWait && !isNew
+        self.waiting[runbook]?.isCurrentWait = isCurrentWait
+        let pause = isCurrentWait ? Self.reminder : MonitorSettings.notificationWindow
+        guard isNew || isOpen || !isCurrentWait, moment.elapsed(since: last.at) >= pause else {
             return false
         }
         self.waiting[runbook] = Reminder(at: moment)
@@ -86,11 +93,11 @@ struct ReminderSchedule: Hashable, Sendable {
     }
 
     /// Returns whether to notify that a runbook's trigger is unknown.
-    func mayTellOfSilence(_ runbook: String, at moment: Instant) -> Bool {
-        self.silence[runbook].map { moment.elapsed(since: $0) >= MonitorSettings.tellWindow } ?? true
+    func mayNotifyOfUnknown(_ runbook: String, at moment: Instant) -> Bool {
+        self.silence[runbook].map { moment.elapsed(since: $0) >= MonitorSettings.notificationWindow } ?? true
     }
 
-    mutating func toldOfSilence(_ runbook: String, at moment: Instant) {
+    mutating func notifiedOfUnknown(_ runbook: String, at moment: Instant) {
         self.silence[runbook] = moment
     }
 }

@@ -11,17 +11,17 @@ package struct ConditionSnapshot: Hashable, Sendable, Codable {
     /// The parameters that it has produced since then, if any.
     package var parameters: [String: Fact]?
     /// The times at which it became true since it last reached its occurrence threshold.
-    package var comings: [Instant] = []
+    package var occurrences: [Instant] = []
     package var enough: Instant?
-    package var calledOff: Instant?
+    package var inhibitedAt: Instant?
     var episodes: [Episode]?
 
     private enum CodingKeys: String, CodingKey {
         case since = "since"
         case parameters = "parameters"
-        case comings = "comings"
+        case occurrences = "comings"
         case enough = "enough"
-        case calledOff = "calledOff"
+        case inhibitedAt = "calledOff"
         case episodes = "episodes"
     }
 }

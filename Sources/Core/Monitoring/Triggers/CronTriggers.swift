@@ -21,7 +21,7 @@ struct CronTriggers: Hashable, Sendable {
     }
 
     /// An occurrence older than this counts as missed.
-    private static let patience = Milliseconds.minutes(1)
+    private static let timeLimit = Milliseconds.minutes(1)
 
     private var entries: [Entry]
     /// The offset of the wall clock from the times that are passed in.
@@ -84,9 +84,9 @@ struct CronTriggers: Hashable, Sendable {
     }
 
     /// Returns a run request for each due occurrence, and a description of the missed ones.
-    mutating func due(at now: Instant) -> (wishes: [RunRequest], missed: [Missed]) {
+    mutating func due(at now: Instant) -> (runRequests: [RunRequest], missed: [Missed]) {
         let moment = now + self.offset
-        var wishes: [RunRequest] = []
+        var runRequests: [RunRequest] = []
         var missed: [Missed] = []
         for (index, entry) in self.entries.enumerated() {
             guard let next = entry.next, next <= moment, let schedule = entry.schedule, let zone = entry.zone else {
@@ -97,10 +97,10 @@ struct CronTriggers: Hashable, Sendable {
                 continue
             }
             self.entries[index].next = entry.next(after: moment)
-            let isLate = moment.elapsed(since: due.last) > Self.patience
+            let isLate = moment.elapsed(since: due.last) > Self.timeLimit
             if !isLate || entry.trigger.catchUp == .once {
                 let began = "\(zone.text(due.last)) @\(due.last.milliseconds / 1_000)"
-                wishes.append(RunRequest(runbook: entry.runbook, alert: Alert(cron: entry.trigger, began: began)))
+                runRequests.append(RunRequest(runbook: entry.runbook, alert: Alert(cron: entry.trigger, began: began)))
             }
             let count = isLate ? due.count : due.count - 1
             if count > 0 {
@@ -109,7 +109,7 @@ struct CronTriggers: Hashable, Sendable {
                 missed.append(Missed(runbook: entry.runbook, text: text))
             }
         }
-        return (wishes, missed)
+        return (runRequests, missed)
     }
 
     struct Missed: Hashable, Sendable {

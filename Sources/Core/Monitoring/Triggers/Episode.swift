@@ -13,19 +13,19 @@ import RunVocabulary
 struct Episode: Hashable, Sendable, Codable {
     let subject: String?
     /// The time at which the condition first fired.
-    let came: Instant
+    let firedAt: Instant
     let witnesses: Set<NodeName>
     /// The run that was started for it.
     var run: RunID?
     /// The time since which the condition is no longer known to be true for this subject.
-    var brokenAt: Instant?
+    var interruptedAt: Instant?
 
     private enum CodingKeys: String, CodingKey {
         case subject = "subject"
-        case came = "came"
+        case firedAt = "came"
         case witnesses = "witnesses"
         case run = "run"
-        case brokenAt = "brokenAt"
+        case interruptedAt = "brokenAt"
     }
 }
 
@@ -34,7 +34,7 @@ struct Episodes: Hashable, Sendable {
     /// More subjects or witnesses than this indicate a mass failure.
     private static let limit = 100
     /// An episode that is interrupted for longer than this is closed.
-    private static let longestBreak = Milliseconds.minutes(10)
+    private static let maxInterruption = Milliseconds.minutes(10)
 
     private var open: [[Episode]]
     /// The nodes that did not serve when they were last seen.
@@ -67,11 +67,11 @@ struct Episodes: Hashable, Sendable {
         self.open[condition].removeAll { episode in
             // Without a subject, an additional down node means a new failure.
             let isAnother = subject == nil && !down.isSubset(of: episode.witnesses)
-            return isAnother || moment.elapsed(since: episode.brokenAt ?? moment) > Self.longestBreak
+            return isAnother || moment.elapsed(since: episode.interruptedAt ?? moment) > Self.maxInterruption
         }
         let place = self.place(of: subject, condition, at: moment)
-        self.open[condition][place].brokenAt = nil
-        return self.open[condition][place].came
+        self.open[condition][place].interruptedAt = nil
+        return self.open[condition][place].firedAt
     }
 
     /// Records that the condition is no longer known to be true for the same subject.
@@ -79,8 +79,8 @@ struct Episodes: Hashable, Sendable {
     /// Episodes without witnesses are closed, because their end could not be detected.
     mutating func interrupt(_ condition: Int, at moment: Instant) {
         self.open[condition].removeAll { $0.witnesses.isEmpty }
-        for place in self.open[condition].indices where self.open[condition][place].brokenAt == nil {
-            self.open[condition][place].brokenAt = moment
+        for place in self.open[condition].indices where self.open[condition][place].interruptedAt == nil {
+            self.open[condition][place].interruptedAt = moment
         }
     }
 
@@ -94,7 +94,7 @@ struct Episodes: Hashable, Sendable {
         if let known = self.open[condition].firstIndex(where: { $0.subject == subject }) {
             return known
         }
-        let episode = Episode(subject: subject, came: moment, witnesses: Set(self.down.sorted().prefix(Self.limit)))
+        let episode = Episode(subject: subject, firedAt: moment, witnesses: Set(self.down.sorted().prefix(Self.limit)))
         self.open[condition] = self.open[condition].suffix(Self.limit - 1) + [episode]
         return self.open[condition].count - 1
     }

@@ -56,8 +56,8 @@ extension Plan {
     /// How long handled alerts stay relevant for occurrence counts and inhibition, or `nil` if the plan uses neither.
     package var alertMemory: Milliseconds? {
         let alerts = self.alerts ?? []
-        let callOffs = alerts.compactMap(\.unless) + self.triggers.compactMap(\.unless)
-        return (alerts.compactMap(\.times?.window) + callOffs.map(\.within)).max()
+        let inhibitRules = alerts.compactMap(\.unless) + self.triggers.compactMap(\.unless)
+        return (alerts.compactMap(\.times?.window) + inhibitRules.map(\.within)).max()
     }
 }
 

@@ -24,13 +24,14 @@ struct OccurrenceCounter: Hashable, Sendable {
     /// Records an occurrence of a trigger.
     ///
     /// Returns whether it reaches the threshold, which resets the count.
-    mutating func come(_ trigger: Int, _ times: PlanTimes?, at moment: Instant) -> Bool {
+    mutating func recordOccurrence(_ trigger: Int, _ times: PlanTimes?, at moment: Instant) -> Bool {
         guard let times else {
             return true
         }
-        let lately = self.lately(trigger, times, at: moment) + [moment]
-        let isEnough = lately.count >= times.count
-        self.counts[trigger] = isEnough ? Count(enough: moment) : Count(moments: lately, enough: self[trigger].enough)
+        let recentOccurrences = self.recentOccurrences(trigger, times, at: moment) + [moment]
+        let isEnough = recentOccurrences.count >= times.count
+        self.counts[trigger] =
+            isEnough ? Count(enough: moment) : Count(moments: recentOccurrences, enough: self[trigger].enough)
         return isEnough
     }
 
@@ -42,16 +43,16 @@ struct OccurrenceCounter: Hashable, Sendable {
         if known.enough == moment || known.moments.contains(moment) {
             return known.enough == moment
         }
-        return self.come(trigger, times, at: moment)
+        return self.recordOccurrence(trigger, times, at: moment)
     }
 
-    private func lately(_ trigger: Int, _ times: PlanTimes, at moment: Instant) -> [Instant] {
+    private func recentOccurrences(_ trigger: Int, _ times: PlanTimes, at moment: Instant) -> [Instant] {
         self[trigger].moments.filter { moment.elapsed(since: $0) < times.window }
     }
 
     /// Describes the progress towards the threshold, or returns `nil` if the count is zero.
     func text(_ trigger: Int, _ times: PlanTimes?, at moment: Instant) -> String? {
-        guard let times, case let count = self.lately(trigger, times, at: moment).count, count > 0 else {
+        guard let times, case let count = self.recentOccurrences(trigger, times, at: moment).count, count > 0 else {
             return nil
         }
         return "was received \(count.counted("time")) within \(times.window), and the trigger needs \(times.count)"

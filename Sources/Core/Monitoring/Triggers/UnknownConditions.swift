@@ -11,15 +11,15 @@ struct UnknownConditions: Hashable, Sendable {
     private struct Silence: Hashable, Sendable {
         let since: Instant
         /// How long the condition may stay unknown before operators are notified.
-        let patience: Milliseconds
-        var isTold = false
+        let timeLimit: Milliseconds
+        var isNotified = false
     }
 
     private var open: [Int: Silence] = [:]
 
-    mutating func begin(_ condition: Int, patience: Milliseconds, at moment: Instant) {
+    mutating func begin(_ condition: Int, timeLimit: Milliseconds, at moment: Instant) {
         if self.open[condition] == nil {
-            self.open[condition] = Silence(since: moment, patience: patience)
+            self.open[condition] = Silence(since: moment, timeLimit: timeLimit)
         }
     }
 
@@ -31,18 +31,18 @@ struct UnknownConditions: Hashable, Sendable {
 
     /// The time at which the next notification is due.
     var dueAt: Instant? {
-        self.open.isEmpty ? nil : self.open.values.lazy.filter { !$0.isTold }.map { $0.since + $0.patience }.min()
+        self.open.isEmpty ? nil : self.open.values.lazy.filter { !$0.isNotified }.map { $0.since + $0.timeLimit }.min()
     }
 
     /// The oldest unknown condition that has not been reported.
     var first: (condition: Int, since: Instant)? {
-        self.open.filter { !$0.value.isTold }.min { ($0.value.since, $0.key) < ($1.value.since, $1.key) }
+        self.open.filter { !$0.value.isNotified }.min { ($0.value.since, $0.key) < ($1.value.since, $1.key) }
             .map { ($0.key, $0.value.since) }
     }
 
-    mutating func tell() {
+    mutating func notify() {
         for condition in self.open.keys {
-            self.open[condition]?.isTold = true
+            self.open[condition]?.isNotified = true
         }
     }
 }

@@ -16,25 +16,25 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// The time at which its conditions were last evaluated.
     ///
     /// No trigger counts as resolved before then.
-    private var judgedAt: Instant?
+    private var evaluatedAt: Instant?
     /// Whether there are new observations since then.
     private(set) var isBehind = false
     /// The minimum interval between evaluations; see ``pause(forNodes:)``.
     private let pause: Milliseconds
     /// The occurrence counts of conditions that must become true several times.
-    private var comings = OccurrenceCounter()
+    private var occurrences = OccurrenceCounter()
     private var episodes: Episodes
     /// The triggers that have fired and are not yet handled, one for each subject.
     private(set) var fired: [Int] = []
     /// The conditions that have fired but can still be inhibited, with their firing times.
     private var patient: [Int: Instant] = [:]
     /// The time at which each condition was last inhibited.
-    private var calledOff: [Int: Instant] = [:]
-    private var callOffs: InhibitRules
+    private var inhibitedAt: [Int: Instant] = [:]
+    private var inhibitRules: InhibitRules
     /// The conditions that are unknown.
     var silences = UnknownConditions()
     /// The minimum time that a condition must be unknown before it is reported, so that one late probe is ignored.
-    private let leastSilence: Milliseconds
+    private let minUnknownDuration: Milliseconds
     /// The nodes that the runbook selects.
     let scope: Set<NodeName>
     private let company: PeerGroup
@@ -57,14 +57,14 @@ package struct WatchedRunbook: Hashable, Sendable {
             )
         }
         self.watches = plan.triggers.map(watch)
-        self.callOffs = InhibitRules(of: plan, watch)
+        self.inhibitRules = InhibitRules(of: plan, watch)
         self.findings = Array(repeating: .quiet, count: self.watches.count)
         self.episodes = Episodes(conditions: self.watches.count)
         self.scope = Set(plan.selectedNodes(parameters: parameters, in: inventory))
         self.company = PeerGroup(of: plan, parameters: parameters, in: inventory)
         self.nodeParameters = NodeParameters(of: plan, in: inventory)
         self.pause = Self.pause(forNodes: self.scope.count)
-        self.leastSilence = staleAfter
+        self.minUnknownDuration = staleAfter
     }
 
     /// Returns the minimum interval between evaluations for a number of nodes.
@@ -76,8 +76,8 @@ package struct WatchedRunbook: Hashable, Sendable {
     }
 
     /// The earliest time of the next evaluation.
-    private var nextJudgement: Instant? {
-        self.judgedAt.map { $0 + self.pause }
+    private var nextEvaluation: Instant? {
+        self.evaluatedAt.map { $0 + self.pause }
     }
 
     package var plan: Plan {
@@ -135,7 +135,7 @@ package struct WatchedRunbook: Hashable, Sendable {
 
     /// Whether an alert triggers or inhibits the runbook.
     package func isConcerned(by alert: Alert) -> Bool {
-        self.trigger(for: alert) != nil || self.isCalledOff(by: alert)
+        self.trigger(for: alert) != nil || self.isInhibited(by: alert)
     }
 
     /// The names of the alerts that can start or inhibit the runbook.
@@ -147,41 +147,41 @@ package struct WatchedRunbook: Hashable, Sendable {
         return (alerts + inhibitors).map(\.name)
     }
 
-    func isCalledOff(by alert: Alert) -> Bool {
+    func isInhibited(by alert: Alert) -> Bool {
         self.plan.triggers.contains { $0.unless?.isMet(by: alert) ?? false }
             || (self.plan.alerts ?? []).contains { $0.unless?.isMet(by: alert) ?? false }
     }
 
     /// Whether the runbook has inhibit conditions.
-    var hasCallOffs: Bool {
-        !self.callOffs.isEmpty
+    var hasInhibitRules: Bool {
+        !self.inhibitRules.isEmpty
     }
 
     /// Records an alert, which may inhibit conditions.
-    mutating func hear(_ alert: Alert, at moment: Instant) {
+    mutating func recordAlert(_ alert: Alert, at moment: Instant) {
         for (index, trigger) in self.plan.triggers.enumerated() where trigger.unless?.isMet(by: alert) ?? false {
-            self.calledOff[index] = moment
+            self.inhibitedAt[index] = moment
             self.patient[index] = nil
         }
     }
 
     /// Whether a condition is currently known to inhibit an alert or cron trigger.
-    func isCalledOff(_ trigger: PlanAlert) -> Bool {
+    func isInhibited(_ trigger: PlanAlert) -> Bool {
         let place = self.plan.alerts?.firstIndex(of: trigger)
-        return place.map { self.callOffs.hold(self.plan.triggers.count + $0) } ?? false
+        return place.map { self.inhibitRules.hold(self.plan.triggers.count + $0) } ?? false
     }
 
     /// The state to persist across a restart, by condition name.
     var memory: [String: ConditionSnapshot] {
         var memory: [String: ConditionSnapshot] = [:]
         for (index, watch) in self.watches.enumerated() {
-            let count = self.comings[index]
+            let count = self.occurrences[index]
             let known = ConditionSnapshot(
                 since: watch.holding?.since,
                 parameters: watch.holding.flatMap { $0.parameters.isEmpty ? nil : $0.parameters },
-                comings: count.moments,
+                occurrences: count.moments,
                 enough: count.enough,
-                calledOff: self.calledOff[index],
+                inhibitedAt: self.inhibitedAt[index],
                 episodes: self.episodes[index].isEmpty ? nil : self.episodes[index]
             )
             if known != ConditionSnapshot() {
@@ -199,9 +199,9 @@ package struct WatchedRunbook: Hashable, Sendable {
             guard let known = memory[self.name(of: self.watches[index])] else {
                 continue
             }
-            self.comings[index] = OccurrenceCounter.Count(moments: known.comings, enough: known.enough)
+            self.occurrences[index] = OccurrenceCounter.Count(moments: known.occurrences, enough: known.enough)
             // An alert in the store may be newer than the persisted state.
-            self.calledOff[index] = [known.calledOff, self.calledOff[index]].compactMap { $0 }.max()
+            self.inhibitedAt[index] = [known.inhibitedAt, self.inhibitedAt[index]].compactMap { $0 }.max()
             if let moment, let since = known.since {
                 self.watches[index].inherit(since: since, parameters: known.parameters ?? [:], until: moment)
             }
@@ -239,17 +239,17 @@ package struct WatchedRunbook: Hashable, Sendable {
         for case .holding(_, let until) in self.findings {
             soonest.add(until)
         }
-        for (index, came) in self.patient {
-            soonest.add(came + self.patience(index))
+        for (index, firedAt) in self.patient {
+            soonest.add(firedAt + self.timeLimit(index))
         }
         if self.isBehind {
-            soonest.add(self.nextJudgement)
+            soonest.add(self.nextEvaluation)
         }
         // A due notification that was not sent waits for the next probe result.
-        if let due = self.silences.dueAt, self.judgedAt.map({ $0 < due }) ?? false {
+        if let due = self.silences.dueAt, self.evaluatedAt.map({ $0 < due }) ?? false {
             soonest.add(due)
         }
-        return soonest.moment.map { max($0, self.nextJudgement ?? $0) }
+        return soonest.moment.map { max($0, self.nextEvaluation ?? $0) }
     }
 
     /// Records an observation.
@@ -262,18 +262,18 @@ package struct WatchedRunbook: Hashable, Sendable {
         for index in self.watches.indices {
             self.watches[index].see(seen.node, seen.facts, health: seen.health, at: moment)
         }
-        self.callOffs.see(seen, at: moment)
+        self.inhibitRules.see(seen, at: moment)
         self.episodes.see(seen)
         self.isBehind = true
     }
 
     mutating func clockReached(at moment: Instant) {
-        guard self.nextJudgement.map({ $0 <= moment }) ?? true else {
+        guard self.nextEvaluation.map({ $0 <= moment }) ?? true else {
             return
         }
-        self.judgedAt = moment
+        self.evaluatedAt = moment
         self.isBehind = false
-        self.callOffs.clockReached(at: moment)
+        self.inhibitRules.clockReached(at: moment)
         for index in self.watches.indices {
             let finding = self.watches[index].clockReached(at: moment)
             if case .quiet = finding, case .quiet = self.findings[index], self.episodes[index].isEmpty {
@@ -281,19 +281,19 @@ package struct WatchedRunbook: Hashable, Sendable {
             }
             self.findings[index] = finding
             if case .unknown = finding {
-                let patience = max(self.watches[index].trigger.holdsFor, self.leastSilence)
-                self.silences.begin(index, patience: patience, at: moment)
+                let timeLimit = max(self.watches[index].trigger.holdsFor, self.minUnknownDuration)
+                self.silences.begin(index, timeLimit: timeLimit, at: moment)
             } else {
                 self.silences.end(index)
             }
             switch finding {
             case .fired(let since):
                 let trigger = self.watches[index].trigger
-                let came = self.episodes.fired(index, about: self.subject(of: index), at: since + trigger.holdsFor)
+                let firedAt = self.episodes.fired(index, about: self.subject(of: index), at: since + trigger.holdsFor)
                 // The previous firing was for another failure, which has ended.
                 self.spend(index)
-                if self.comings.hold(index, trigger.times, since: came) {
-                    self.patient[index] = came
+                if self.occurrences.hold(index, trigger.times, since: firedAt) {
+                    self.patient[index] = firedAt
                 }
             case .quiet, .unknown, .holding:
                 self.patient[index] = nil
@@ -307,23 +307,23 @@ package struct WatchedRunbook: Hashable, Sendable {
             }
         }
         if !self.patient.isEmpty {
-            self.endPatience(at: moment)
+            self.endTimeout(at: moment)
         }
     }
 
     /// Returns how long a condition waits for an inhibiting alert or condition.
-    private func patience(_ index: Int) -> Milliseconds {
+    private func timeLimit(_ index: Int) -> Milliseconds {
         self.watches[index].trigger.unless?.within ?? .zero
     }
 
-    private mutating func endPatience(at moment: Instant) {
-        for (index, came) in self.patient.sorted(by: { $0.key < $1.key }) {
-            if self.callOffs.hold(index) {
-                self.calledOff[index] = moment
+    private mutating func endTimeout(at moment: Instant) {
+        for (index, firedAt) in self.patient.sorted(by: { $0.key < $1.key }) {
+            if self.inhibitRules.hold(index) {
+                self.inhibitedAt[index] = moment
             }
-            if let called = self.calledOff[index], called >= came {
+            if let called = self.inhibitedAt[index], called >= firedAt {
                 self.patient[index] = nil
-            } else if came + self.patience(index) <= moment {
+            } else if firedAt + self.timeLimit(index) <= moment {
                 self.patient[index] = nil
                 if !self.fired.contains(where: { self.subject(of: $0) == self.subject(of: index) }) {
                     self.fired.append(index)
@@ -405,7 +405,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             case .holding, .fired, .spent: subject != nil && self.subject(of: place) != subject
             }
         }
-        guard isOver, self.judgedAt != nil, let condition = self.watches.first?.trigger.condition.text else {
+        guard isOver, self.evaluatedAt != nil, let condition = self.watches.first?.trigger.condition.text else {
             return nil
         }
         return
@@ -442,10 +442,10 @@ package struct WatchedRunbook: Hashable, Sendable {
                 )
             }
         }
-        if let (index, came) = self.patient.min(by: { $0.key < $1.key }),
+        if let (index, firedAt) = self.patient.min(by: { $0.key < $1.key }),
             let unless = self.watches[index].trigger.unless
         {
-            let rest = (came + unless.within).elapsed(since: moment).rounded
+            let rest = (firedAt + unless.within).elapsed(since: moment).rounded
             let condition = self.watches[index].trigger.condition.text
             return self.decision(
                 .holding,
@@ -464,8 +464,8 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
         let conditions = self.watches.indices.map { index in
             let trigger = self.watches[index].trigger
-            let counted = self.comings.text(index, trigger.times, at: moment)
-            return (counted ?? self.idleWords(of: index)).map { "'\(trigger.condition.text)' \($0)" }
+            let counted = self.occurrences.text(index, trigger.times, at: moment)
+            return (counted ?? self.idleReason(of: index)).map { "'\(trigger.condition.text)' \($0)" }
                 ?? self.watches[index].explanation
         }
         let alerts = (self.plan.alerts ?? []).map {
@@ -475,12 +475,13 @@ package struct WatchedRunbook: Hashable, Sendable {
     }
 
     /// Returns the reason that a true condition starts no run, or `nil` if it is not true.
-    private func idleWords(of index: Int) -> String? {
+    private func idleReason(of index: Int) -> String? {
         guard let since = self.watches[index].holdsSince else {
             return nil
         }
-        let came = since + self.watches[index].trigger.holdsFor
-        guard let unless = self.watches[index].trigger.unless, let called = self.calledOff[index], called >= came else {
+        let firedAt = since + self.watches[index].trigger.holdsFor
+        guard let unless = self.watches[index].trigger.unless, let called = self.inhibitedAt[index], called >= firedAt
+        else {
             return "is true, and was already handled"
         }
         return "is true, but was inhibited by '\(unless.text)'"
@@ -512,16 +513,16 @@ private final class PinnedPlan: Hashable, Sendable {
 
 extension Plan {
     /// Returns the reason that the plan cannot be started automatically, or `nil`.
-    package func obstacleToWatching(_ settings: MonitorSettings) -> String? {
+    package func monitoringObstacle(_ settings: MonitorSettings) -> String? {
         let alerts = self.alerts ?? []
         guard !self.triggers.isEmpty || !alerts.isEmpty else {
             return "it has no 'triggers:', so nothing would ever start it"
         }
-        if let parameter = self.parameterWithoutGiver {
+        if let parameter = self.firstUnsuppliedParameter {
             let what = parameter.kind == .secret ? "is a secret" : "has no default"
             return "the parameter '\(parameter.name)' \(what), and no trigger provides it"
         }
-        guard self.autonomy != .approve || !settings.askFrom.isEmpty else {
+        guard self.autonomy != .approve || !settings.entryApprovers.isEmpty else {
             return "'autonomy: approve' needs approvers; add 'watch: { ask: { from: [role:on_call] } }' to the "
                 + "configuration"
         }

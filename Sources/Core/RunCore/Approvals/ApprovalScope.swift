@@ -48,7 +48,7 @@ struct ApprovalScope {
     private let plan: Plan
     private let behind: [StateID]
     /// The `on_failure` and `finally` lists that are reachable from the gate.
-    private let atTheEnd: [RegionID]
+    private let endingRegions: [RegionID]
     let canUndo: Bool
     let generatedText: GeneratedText
     /// The steps that run after the gate.
@@ -63,11 +63,11 @@ struct ApprovalScope {
         self.generatedText = GeneratedText(in: plan)
         self.behind = Self.states(behind: gate, in: plan) { $0.nextWithoutApproval }
         let isInMain = gate.region == Plan.main
-        self.atTheEnd = isInMain ? [plan.onFailure, plan.finally].compactMap { $0 } : []
+        self.endingRegions = isInMain ? [plan.onFailure, plan.finally].compactMap { $0 } : []
         self.canUndo = isInMain && plan.undoesOnFailure ?? false && plan.states.contains { $0.state.undo != nil }
         // Steps behind a later gate have not run yet either.
         for id in Self.states(behind: gate, in: plan, { $0.destinations })
-            + self.atTheEnd.flatMap({ self.states(of: $0) })
+            + self.endingRegions.flatMap({ self.states(of: $0) })
         {
             self.note(id)
         }
@@ -104,13 +104,13 @@ struct ApprovalScope {
     func expressions() -> [Expression] {
         var expressions: [Expression] = []
         self.collect(self.behind, into: &expressions)
-        return expressions.filter { !$0.reads.isEmpty && self.canBeTold($0) }
+        return expressions.filter { !$0.reads.isEmpty && self.isKnownAtGate($0) }
     }
 
     private func collect(_ states: [StateID], into expressions: inout [Expression]) {
         for id in states {
             switch self.plan[id].action {
-            case .run(let action) where action.fullEffect.changesTheWorld:
+            case .run(let action) where action.fullEffect.isMutating:
                 expressions += action.targets.map { [$0.nodes] } ?? []
             case .forEach(let action): expressions.append(action.elements)
             default: break
@@ -133,21 +133,21 @@ struct ApprovalScope {
         var condition: String?
     }
 
-    private func canBeTold(_ expression: Expression, in surroundings: StepContext = StepContext()) -> Bool {
+    private func isKnownAtGate(_ expression: Expression, in stepContext: StepContext = StepContext()) -> Bool {
         !expression.cel.referencedPaths.contains { reference in
             switch reference.root {
             case "steps": reference.path.count < 2 || self.laterSteps.contains(reference.path[1])
             case "run": true
-            default: self.laterNames[reference.root] != nil || surroundings.unknown[reference.root] != nil
+            default: self.laterNames[reference.root] != nil || stepContext.unknown[reference.root] != nil
             }
         }
     }
 
     /// The source of an expression's value that is determined after the gate.
-    private func source(of expression: Expression, in surroundings: StepContext) -> Touch.Place {
+    private func source(of expression: Expression, in stepContext: StepContext) -> Touch.Place {
         var finders: [String] = []
         for reference in expression.cel.referencedPaths {
-            if let loop = surroundings.unknown[reference.root] {
+            if let loop = stepContext.unknown[reference.root] {
                 return loop
             }
             let step = reference.root == "steps" ? reference.path.dropFirst().first : self.laterNames[reference.root]
@@ -164,7 +164,7 @@ struct ApprovalScope {
     func touches(_ context: RunContext) -> [Touch] {
         var touches: [Touch] = []
         self.add(self.behind, context, StepContext(), to: &touches)
-        for region in self.atTheEnd {
+        for region in self.endingRegions {
             var there: [Touch] = []
             self.add(self.states(of: region), context, StepContext(isBound: false), to: &there)
             for var touch in there {
@@ -178,35 +178,35 @@ struct ApprovalScope {
     private func add(_ states: [StateID], _ context: RunContext, _ outside: StepContext, to touches: inout [Touch]) {
         for id in states {
             let state = self.plan[id]
-            var surroundings = outside
-            if let when = state.when, outside.condition == nil, !self.canBeTold(when, in: outside) {
-                surroundings.condition = when.text
+            var stepContext = outside
+            if let when = state.when, outside.condition == nil, !self.isKnownAtGate(when, in: outside) {
+                stepContext.condition = when.text
             }
             func touch(_ effect: EffectClass?, _ place: Touch.Place) {
                 var touch = Touch(state: id, step: state.step, effect: effect, place: place)
-                touch.isBound = surroundings.isBound
-                touch.condition = surroundings.condition
+                touch.isBound = stepContext.isBound
+                touch.condition = stepContext.condition
                 touches.merge(touch)
             }
             switch state.action {
-            case .run(let action) where action.fullEffect.changesTheWorld:
+            case .run(let action) where action.fullEffect.isMutating:
                 guard let targets = action.targets else {
                     touch(action.fullEffect, .local)
                     continue
                 }
-                let nodes = self.list(targets.nodes, context, surroundings).flatMap { Self.nodes($0, context) }
+                let nodes = self.list(targets.nodes, context, stepContext).flatMap { Self.nodes($0, context) }
                 touch(
                     action.fullEffect,
-                    nodes.map { .nodes($0) } ?? self.source(of: targets.nodes, in: surroundings)
+                    nodes.map { .nodes($0) } ?? self.source(of: targets.nodes, in: stepContext)
                 )
-            case .request(let action) where action.fullEffect.changesTheWorld:
+            case .request(let action) where action.fullEffect.isMutating:
                 touch(action.fullEffect, .request(method: action.method))
             case .call(let action) where self.acts(action.regions):
                 touch(nil, .call(runbook: action.runbook))
-            case .forEach(let action): self.add(action, context, surroundings, to: &touches)
+            case .forEach(let action): self.add(action, context, stepContext, to: &touches)
             case .parallel(let action):
                 for branch in action.branches {
-                    self.add(self.states(of: branch.body), context, surroundings, to: &touches)
+                    self.add(self.states(of: branch.body), context, stepContext, to: &touches)
                 }
             case .run, .request, .call, .probe, .wait, .approve, .notify, .choose, .set, .pause, .finish: break
             }
@@ -241,12 +241,12 @@ struct ApprovalScope {
         var waiting = [regions.main] + [regions.onFailure, regions.finally].compactMap { $0 }
         while let region = waiting.popLast() {
             for state in self.plan[region].states {
-                if state.action.acting?.effect.changesTheWorld ?? false {
+                if state.action.acting?.effect.isMutating ?? false {
                     return true
                 }
                 if case .call(let inner) = state.action {
-                    let atTheEnd = [inner.regions.onFailure, inner.regions.finally]
-                    waiting += [inner.regions.main] + atTheEnd.compactMap { $0 }
+                    let endingRegions = [inner.regions.onFailure, inner.regions.finally]
+                    waiting += [inner.regions.main] + endingRegions.compactMap { $0 }
                 }
                 waiting += state.action.regionsInside
             }
@@ -257,8 +257,8 @@ struct ApprovalScope {
     /// Evaluates a list.
     ///
     /// For a step that the approval does not bind, the list must not depend on current facts.
-    private func list(_ expression: Expression, _ context: RunContext, _ surroundings: StepContext) -> [CELValue]? {
-        guard self.canBeTold(expression, in: surroundings), surroundings.isBound || expression.reads.isEmpty,
+    private func list(_ expression: Expression, _ context: RunContext, _ stepContext: StepContext) -> [CELValue]? {
+        guard self.isKnownAtGate(expression, in: stepContext), stepContext.isBound || expression.reads.isEmpty,
             case .list(let list) = context.evaluate(expression)
         else {
             return nil
@@ -287,13 +287,13 @@ extension ApprovalScope {
     ///
     /// Empty if no action can follow.
     func text(_ touches: [Touch], isWhole: Bool) -> String {
-        let told = touches.filter { !$0.isLater }.map(\.line)
+        let knownLines = touches.filter { !$0.isLater }.map(\.line)
         let later = touches.filter(\.isLater).map(\.line)
         var lines: [String] = []
-        if !told.isEmpty {
+        if !knownLines.isEmpty {
             let place = isWhole ? "Affected hosts" : "Affected hosts in this block"
             let isAll = later.isEmpty && !self.canUndo
-            lines.append((["\(place)\(isAll ? "" : " include"):"] + told).paragraph)
+            lines.append((["\(place)\(isAll ? "" : " include"):"] + knownLines).paragraph)
         }
         if !later.isEmpty {
             lines.append((["Determined later:"] + later).paragraph)
@@ -362,7 +362,7 @@ extension ApprovalScope.Touch {
 
     private var placeText: String {
         switch self.place {
-        case .nodes(let nodes): nodes.isEmpty ? "nothing" : nodes.enumeration
+        case .nodes(let nodes): nodes.isEmpty ? "nothing" : nodes.abbreviatedList
         case .local: "the local machine"
         case .request(let method): "the target of a \(method) request"
         case .call(let runbook): "the targets of the runbook '\(runbook)'"
@@ -386,11 +386,11 @@ extension RunContext {
         guard let approved = self.scopes.last(where: { $0.approved[state] != nil })?.approved[state] else {
             return nil
         }
-        let strangers = nodes.filter { !approved.contains($0) }
-        guard !strangers.isEmpty else {
+        let unexpectedOnes = nodes.filter { !approved.contains($0) }
+        guard !unexpectedOnes.isEmpty else {
             return nil
         }
-        let names = strangers.map(\.text).joined(separator: ", ")
+        let names = unexpectedOnes.map(\.text).joined(separator: ", ")
         let agreed = approved.isEmpty ? "none" : approved.map(\.text).joined(separator: ", ")
         return self.wording(
             "this step was approved for \(agreed), but would now affect \(names); it needs a new approval",

@@ -72,7 +72,7 @@ package struct VoteMismatch: Hashable, Sendable {
                 case .closeGate(let step): self.closed.insert(step)
                 case .observe(let request, _), .probe(let request, _): self.requests.insert(request)
                 case .act(let action): self.actions.insert(action.effect)
-                case .tell(let notice): self.notices.insert(notice.id)
+                case .notify(let notice): self.notices.insert(notice.id)
                 case .inquire, .stop, .note, .finish: break
                 }
             }
@@ -82,7 +82,7 @@ package struct VoteMismatch: Hashable, Sendable {
             switch event {
             case .observed(let request, _, _), .probed(let request, _, _): self.requests.contains(request)
             case .began(let action, _), .ended(let action, _, _): self.actions.contains(action)
-            case .told(let notice, _, _): notice.isApprovalRequest || self.notices.contains(notice)
+            case .notified(let notice, _, _): notice.isApprovalRequest || self.notices.contains(notice)
             case .started, .refused, .resumed, .voted, .clockReached, .cancelRequested, .settled, .triggerCleared: true
             }
         }

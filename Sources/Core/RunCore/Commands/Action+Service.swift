@@ -23,7 +23,7 @@ extension Action {
     ///
     /// A service with a similar name counts as the node's own. If the node's service has another name, it cannot be
     /// identified, and every service counts.
-    package func isBesideTheNode(in inventory: Inventory) -> Bool {
+    package func controlsOtherService(in inventory: Inventory) -> Bool {
         guard [.starts, .stops, .restarts].contains(self.effectClass), let node = self.target.flatMap({ inventory[$0] })
         else {
             return false
@@ -39,6 +39,6 @@ extension Action {
     }
 
     package func effectOnNode(in inventory: Inventory) -> EffectClass {
-        self.isBesideTheNode(in: inventory) ? .changes : self.effectClass
+        self.controlsOtherService(in: inventory) ? .changes : self.effectClass
     }
 }

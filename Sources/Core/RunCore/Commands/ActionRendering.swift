@@ -149,21 +149,21 @@ extension Action {
     }
 
     /// A status that means success.
-    package var doneStatus: Int {
+    package var successStatus: Int {
         if case .request(let request) = self.command { request.expected.first?.lowerBound ?? 200 } else { 0 }
     }
 
     /// Describes a status that means failure.
     package func words(for status: Int, _ report: CommandReport) -> String {
         switch self.command {
-        case .arguments, .script: "exit status \(status)\(report.lastWords)"
-        case .request: status == 0 ? "no answer\(report.lastWords)" : "answered \(status)\(report.lastWords)"
+        case .arguments, .script: "exit status \(status)\(report.lastOutputLine)"
+        case .request: status == 0 ? "no answer\(report.lastOutputLine)" : "answered \(status)\(report.lastOutputLine)"
         }
     }
 
     /// Whether the status comes from a gateway, which does not know whether the request took effect.
     func isLeftInDoubt(by status: Int) -> Bool {
-        guard case .request = self.command, self.effectClass.changesTheWorld, self.repeating != .safe else {
+        guard case .request = self.command, self.effectClass.isMutating, self.repeating != .safe else {
             return false
         }
         return !self.isDone(with: status) && (status == 502 || status == 504)
@@ -172,7 +172,7 @@ extension Action {
 
 extension CommandReport {
     /// The last line of the error output, or of the standard output if there is none, for use in a reason.
-    var lastWords: String {
+    var lastOutputLine: String {
         let text = self.standardError.isEmpty ? self.standardOutput : self.standardError
         guard let line = text.split(whereSeparator: \.isNewline).last else {
             return ""

@@ -31,7 +31,7 @@ struct CommandMachine: Hashable, Sendable {
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
         self.beginBatch(step, &context)
-        return self.goOn(step, &context)
+        return self.reportProgress(step, &context)
     }
 
     mutating func handle(
@@ -46,7 +46,7 @@ struct CommandMachine: Hashable, Sendable {
         let effect = event.effect
         var hasEnded = false
         for index in self.active where !self.lanes[index].isOver && !self.lanes[index].isQueued {
-            if let effect, self.lanes[index].isDeaf(to: effect) {
+            if let effect, self.lanes[index].ignores(to: effect) {
                 continue
             }
             self.lanes[index].handle(event, step, &context)
@@ -60,7 +60,7 @@ struct CommandMachine: Hashable, Sendable {
             self.lanes[index].handle(event, step, &context)
             self.judgeHalt(after: index, step, &context)
         }
-        return self.goOn(step, &context)
+        return self.reportProgress(step, &context)
     }
 
     mutating func resume(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
@@ -68,7 +68,7 @@ struct CommandMachine: Hashable, Sendable {
             self.lanes[index].resume(step, &context)
             self.judgeHalt(after: index, step, &context)
         }
-        return self.goOn(step, &context)
+        return self.reportProgress(step, &context)
     }
 
     /// Marks the command as stopping, for ``resume(_:_:)`` to act on.
@@ -87,7 +87,7 @@ struct CommandMachine: Hashable, Sendable {
         for index in self.active where !self.lanes[index].isOver {
             self.lanes[index].stop(step, &context)
         }
-        return self.goOn(step, &context)
+        return self.reportProgress(step, &context)
     }
 
     var wakeAt: Instant? {
@@ -129,7 +129,7 @@ struct CommandMachine: Hashable, Sendable {
         }
     }
 
-    private mutating func goOn(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
+    private mutating func reportProgress(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
         while self.restUntil == nil, self.active.allSatisfy({ self.lanes[$0].isOver }) {
             self.judgeHalt(step, &context)
             guard !self.isStopping, self.halting == nil, self.active.upperBound < self.lanes.count else {
@@ -175,7 +175,7 @@ struct CommandMachine: Hashable, Sendable {
             return
         }
         for index in self.active {
-            self.lanes[index].leaveAlone(step, &context)
+            self.lanes[index].skipIfNotStarted(step, &context)
         }
         let untouched = self.lanes.count { $0.isUntouched }
         if untouched > 0, let reason = self.haltReason {
@@ -192,14 +192,14 @@ struct CommandMachine: Hashable, Sendable {
         let outcome = self.outcome
         var completion = StepCompletion(outcome, reason: outcome == .succeeded ? nil : self.explanation)
         completion.results = self.lanes.indices.map { self.lanes[$0].result(step, context) }
-        completion.unproven = self.lanes.indices.filter {
+        completion.unverified = self.lanes.indices.filter {
             self.lanes[$0].wasDone && self.lanes[$0].outcome != .succeeded
         }
         return completion
     }
 
     /// The maximum number of targets to name in a reason.
-    private static let namedTargets = 3
+    private static let maxNamedTargets = 3
 
     /// The reason that the step did not succeed: the cause of the halt, and the other targets that failed or are in
     /// doubt.
@@ -220,8 +220,8 @@ struct CommandMachine: Hashable, Sendable {
         let doubtful = bad.filter { self.lanes[$0].outcome == .inDoubt }
         let failed = bad.filter { self.lanes[$0].outcome != .refused && self.lanes[$0].outcome != .inDoubt }
         let ranked = refused + doubtful + failed
-        let more = ranked.count - Self.namedTargets
-        let named = ranked.prefix(Self.namedTargets).map { self.lanes[$0].explanation }
+        let more = ranked.count - Self.maxNamedTargets
+        let named = ranked.prefix(Self.maxNamedTargets).map { self.lanes[$0].explanation }
         return (named + (more > 0 ? ["and \(more) more"] : [])).joined(separator: "; ")
     }
 
@@ -283,8 +283,8 @@ extension CommandMachine {
         self.lanes.compactMap(\.actInDoubt)
     }
 
-    var givesUpAt: [Instant] {
-        self.lanes.compactMap(\.givesUpAt)
+    var verifyDeadline: [Instant] {
+        self.lanes.compactMap(\.verifyDeadline)
     }
 
     var wakeUps: [Instant] {

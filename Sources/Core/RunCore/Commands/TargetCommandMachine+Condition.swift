@@ -26,13 +26,13 @@ extension TargetCommandMachine {
 
     /// Whether it is this lane's turn; it waits in the queue otherwise.
     private mutating func isFirst(_ step: StepMachine, _ context: inout RunContext) -> Bool {
-        guard step.planned.changesTheWorld else {
+        guard step.planned.isMutating else {
             return true
         }
         guard !context.isAlone(self.name(step)) else {
             return true
         }
-        if self.phase != .queued, let other = context.actUnderWay {
+        if self.phase != .queued, let other = context.actionInProgress {
             let who = "\(other.step)\(other.target.map { " on \($0)" } ?? "")"
             context.note(.waiting(step.key, self.target, reason: "'require' will be checked when \(who) has finished"))
         }

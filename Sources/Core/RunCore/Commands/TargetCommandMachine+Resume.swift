@@ -19,20 +19,20 @@ extension TargetCommandMachine {
             }
         case .acting(_, hasBegun: false) where self.isStopping:
             self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
-        case .queued, .checking, .proving, .betweenProofs, .resting, .undecided:
-            self.isStopping ? self.stop(step, &context) : self.goOn(step, &context)
-        case .acting, .idle, .over, .leftAlone: self.goOn(step, &context)
+        case .queued, .checking, .verifying, .betweenProofs, .resting, .undecided:
+            self.isStopping ? self.stop(step, &context) : self.reportProgress(step, &context)
+        case .acting, .idle, .over, .skippedByHalt: self.reportProgress(step, &context)
         }
     }
 
-    private mutating func goOn(_ step: StepMachine, _ context: inout RunContext) {
+    private mutating func reportProgress(_ step: StepMachine, _ context: inout RunContext) {
         switch self.phase {
         case .checking: self.check(step, &context)
         case .acting:
             // The same attempt is made again, so that it has the same effect id.
             self.attempt -= 1
             self.check(step, &context)
-        case .proving(let proof, _): self.prove(proof, step, &context)
+        case .verifying(let proof, _): self.prove(proof, step, &context)
         case .undecided(let act, let doubt):
             context.note(.inDoubt(step.key, self.target, reason: doubt.reason))
             if act.value.repeating != .never {
@@ -41,7 +41,7 @@ extension TargetCommandMachine {
                 context.ask(for: .inquire(act.value))
             }
         case .queued: self.check(step, &context)
-        case .idle, .betweenProofs, .resting, .over, .leftAlone: break
+        case .idle, .betweenProofs, .resting, .over, .skippedByHalt: break
         }
     }
 }

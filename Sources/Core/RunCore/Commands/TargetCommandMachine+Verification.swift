@@ -9,8 +9,8 @@ extension TargetCommandMachine {
     var actInDoubt: EffectID? {
         switch self.phase {
         case .undecided(let act, _): act.value.effect
-        case .proving(let proof, _), .betweenProofs(let proof, _): proof.doubt == nil ? nil : proof.act.value.effect
-        case .idle, .queued, .checking, .acting, .resting, .over, .leftAlone: nil
+        case .verifying(let proof, _), .betweenProofs(let proof, _): proof.doubt == nil ? nil : proof.act.value.effect
+        case .idle, .queued, .checking, .acting, .resting, .over, .skippedByHalt: nil
         }
     }
 
@@ -42,7 +42,7 @@ extension TargetCommandMachine {
         case .acting(_, let hasBegun):
             fingerprint.mix(hasBegun ? 2 : 3)
             fingerprint.mix(self.isInquiring)
-        case .proving(let proof, _):
+        case .verifying(let proof, _):
             fingerprint.mix(4)
             fingerprint.mix(proof.doubt)
         case .betweenProofs(let proof, _):
@@ -58,12 +58,12 @@ extension TargetCommandMachine {
             fingerprint.mix(8)
             fingerprint.mix(outcome.rawValue)
         case .queued: fingerprint.mix(9)
-        case .leftAlone: fingerprint.mix(10)
+        case .skippedByHalt: fingerprint.mix(10)
         }
     }
 
     /// The time at which `verify` times out, while it waits between two probes.
-    var givesUpAt: Instant? {
+    var verifyDeadline: Instant? {
         if case .betweenProofs(let proof, _) = self.phase { proof.until } else { nil }
     }
 }

@@ -29,14 +29,14 @@ struct TargetCommandMachine: Hashable, Sendable {
         case checking(RequestID)
         case acting(CopyOnWriteBox<Action>, hasBegun: Bool)
         /// Waits for the probe of `verify`.
-        indirect case proving(Proof, RequestID)
-        indirect case betweenProofs(Proof, until: Instant)
+        indirect case verifying(PendingVerification, RequestID)
+        indirect case betweenProofs(PendingVerification, until: Instant)
         case resting(until: Instant)
         /// Only an operator can determine what happened.
         case undecided(CopyOnWriteBox<Action>, Doubt)
         case over(Outcome, reason: String?)
         /// Never started, because the step halted first.
-        case leftAlone
+        case skippedByHalt
     }
 
     struct Doubt: Hashable, Sendable {
@@ -51,7 +51,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
     }
 
-    struct Proof: Hashable, Sendable {
+    struct PendingVerification: Hashable, Sendable {
         let act: CopyOnWriteBox<Action>
         let until: Instant
         /// The reason that the action is in doubt, if it is.
@@ -88,8 +88,8 @@ struct TargetCommandMachine: Hashable, Sendable {
 
     var isOver: Bool {
         switch self.phase {
-        case .over, .leftAlone: true
-        case .idle, .queued, .checking, .acting, .proving, .betweenProofs, .resting, .undecided: false
+        case .over, .skippedByHalt: true
+        case .idle, .queued, .checking, .acting, .verifying, .betweenProofs, .resting, .undecided: false
         }
     }
 
@@ -99,7 +99,7 @@ struct TargetCommandMachine: Hashable, Sendable {
 
     /// Whether nothing was sent to the target.
     var isUntouched: Bool {
-        self.attempt == 0 && (self.phase == .queued || self.phase == .leftAlone || self.phase == .idle)
+        self.attempt == 0 && (self.phase == .queued || self.phase == .skippedByHalt || self.phase == .idle)
     }
 
     var outcome: Outcome? {
@@ -133,7 +133,7 @@ struct TargetCommandMachine: Hashable, Sendable {
     var wakeAt: Instant? {
         switch self.phase {
         case .resting(let until), .betweenProofs(_, let until): until
-        case .idle, .queued, .checking, .acting, .proving, .undecided, .over, .leftAlone: nil
+        case .idle, .queued, .checking, .acting, .verifying, .undecided, .over, .skippedByHalt: nil
         }
     }
 
@@ -143,14 +143,14 @@ struct TargetCommandMachine: Hashable, Sendable {
 
     mutating func move(to phase: Phase, _ step: StepMachine, _ context: inout RunContext) {
         self.phase = phase
-        guard step.planned.changesTheWorld else {
+        guard step.planned.isMutating else {
             return
         }
         switch phase {
-        case .checking, .acting, .proving, .betweenProofs, .undecided:
-            context.place(self.name(step), .underWay)
+        case .checking, .acting, .verifying, .betweenProofs, .undecided:
+            context.place(self.name(step), .inProgress)
         case .queued: context.place(self.name(step), .queued)
-        case .idle, .resting, .over, .leftAlone: context.place(self.name(step), nil)
+        case .idle, .resting, .over, .skippedByHalt: context.place(self.name(step), nil)
         }
     }
 
@@ -159,7 +159,7 @@ struct TargetCommandMachine: Hashable, Sendable {
     /// Whether the effect certainly belongs to another lane.
     ///
     /// This is a fast check, because it runs for every lane and every effect.
-    func isDeaf(to effect: EffectID) -> Bool {
+    func ignores(to effect: EffectID) -> Bool {
         guard let attempt = self.lastAct?.value.attempt else {
             return true
         }
@@ -187,13 +187,13 @@ struct TargetCommandMachine: Hashable, Sendable {
                     ? self.checkRequirement(step, &context) : self.check(step, &context)
             }
         case .probed(let answered, let reports, _):
-            if case .proving(let proof, answered) = self.phase {
+            if case .verifying(let proof, answered) = self.phase {
                 self.judge(proof, reports, step, &context)
             }
         case .began(let effect, _):
             if case .acting(let act, _) = self.phase, act.value.effect == effect {
-                if act.value.effectClass.changesTheWorld {
-                    context.worldChanged()
+                if act.value.effectClass.isMutating {
+                    context.invalidateFacts()
                 }
                 self.move(to: .acting(act, hasBegun: true), step, &context)
             }
@@ -217,7 +217,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             {
                 self.settle(act, settlement, step, &context)
             }
-        case .started, .refused, .resumed, .voted, .told, .cancelRequested, .triggerCleared: break
+        case .started, .refused, .resumed, .voted, .notified, .cancelRequested, .triggerCleared: break
         }
     }
 
@@ -237,9 +237,9 @@ struct TargetCommandMachine: Hashable, Sendable {
     }
 
     /// Skips the target if nothing was sent to it yet.
-    mutating func leaveAlone(_ step: StepMachine, _ context: inout RunContext) {
+    mutating func skipIfNotStarted(_ step: StepMachine, _ context: inout RunContext) {
         if self.isUntouched {
-            self.move(to: .leftAlone, step, &context)
+            self.move(to: .skippedByHalt, step, &context)
         }
     }
 
@@ -255,7 +255,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         case .acting(let act, hasBegun: false):
             context.withdraw(.act(act.value))
             self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
-        case .proving(let proof, _), .betweenProofs(let proof, _):
+        case .verifying(let proof, _), .betweenProofs(let proof, _):
             if let doubt = proof.doubt {
                 self.finish(.inDoubt, reason: doubt.reason, step, &context)
             } else {
@@ -263,7 +263,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             }
         case .undecided(_, let doubt): self.finish(.inDoubt, reason: doubt.reason, step, &context)
         case .idle, .queued, .checking, .resting: self.finish(.cancelled, reason: nil, step, &context)
-        case .over, .leftAlone: break
+        case .over, .skippedByHalt: break
         }
     }
 
@@ -296,7 +296,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                 timeout: step.timeout ?? action.timeout,
                 setting: setting,
                 outputLimit: self.outputLimit,
-                askedAt: context.now
+                requestedAt: context.now
             )
             let held = CopyOnWriteBox(act)
             self.move(to: .acting(held, hasBegun: false), step, &context)
@@ -314,8 +314,8 @@ struct TargetCommandMachine: Hashable, Sendable {
     ) {
         self.report = CopyOnWriteBox(report)
         let act = held.value
-        if act.effectClass.changesTheWorld {
-            context.worldChanged()
+        if act.effectClass.isMutating {
+            context.invalidateFacts()
         }
         switch report.ending {
         case .exited(let status) where act.isDone(with: status):
@@ -329,7 +329,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         case .timedOut: self.fail(.timedOut, reason: "not done within \(act.timeout); it was stopped", step, &context)
         case .stopped: self.finish(.cancelled, reason: "stopped", step, &context)
         case .notSent(let reason) where self.isInquiring && !self.isStopping:
-            self.sendAnew(reason, step, &context)
+            self.resend(reason, step, &context)
         case .notSent(let reason): self.fail(.failed, reason: "not sent: \(reason)", step, &context)
         case .inDoubt(let reason, let mayStillRun):
             self.doubt(held, Doubt(reason: reason, mayStillRun: mayStillRun), step, &context)
@@ -340,7 +340,7 @@ struct TargetCommandMachine: Hashable, Sendable {
     ///
     /// The host guarantees that the old attempt never runs. It does not count as a failure, and the condition is
     /// checked again for a new effect. This happens at most once per crash.
-    private mutating func sendAnew(_ reason: String, _ step: StepMachine, _ context: inout RunContext) {
+    private mutating func resend(_ reason: String, _ step: StepMachine, _ context: inout RunContext) {
         self.unsent += 1
         let why = "the engine ended before it was sent: \(reason)"
         context.note(.retrying(step.key, self.target, attempt: self.attempt + 1, at: context.now, reason: why))
@@ -383,8 +383,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         _ step: StepMachine,
         _ context: inout RunContext
     ) {
-        if act.value.effectClass.changesTheWorld {
-            context.worldChanged()
+        if act.value.effectClass.isMutating {
+            context.invalidateFacts()
         }
         let claim = context.wording("confirmed that the command", firstRelease: "says that it")
         let said = "\(settlement.by) \(claim) \(settlement.happened ? "happened" : "did not happen")"
@@ -434,7 +434,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         _ context: inout RunContext
     ) {
         self.move(to: .over(outcome, reason: reason), step, &context)
-        if outcome == .inDoubt || outcome == .succeeded, step.planned.changesTheWorld {
+        if outcome == .inDoubt || outcome == .succeeded, step.planned.isMutating {
             context.leave(step.key, on: self.target, inDoubt: outcome == .inDoubt ? reason ?? "" : nil)
         }
         context.note(.targetEnded(step.key, self.target, outcome, reason: reason))

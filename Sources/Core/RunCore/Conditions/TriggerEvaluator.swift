@@ -124,7 +124,7 @@ package struct TriggerEvaluator: Hashable, Sendable {
     /// Evaluates the condition with all observations so far.
     package mutating func clockReached(at moment: Instant) -> Finding {
         self.context.now = max(self.context.now, moment)
-        self.view.forget(olderThan: self.staleAfter, at: self.context.now)
+        self.view.discard(olderThan: self.staleAfter, at: self.context.now)
         return self.judge()
     }
 

@@ -12,12 +12,12 @@ import RunVocabulary
 /// reevaluated only when one of those changes.
 struct TriggerView: Hashable, Sendable {
     /// A node that the condition reads.
-    private struct Sight: Hashable, Sendable {
+    private struct Snapshot: Hashable, Sendable {
         let node: Node
         /// The time of the last probe, or `nil` before the first.
         var at: Instant?
         /// The facts named in ``TriggerView/observed``, in the same order.
-        var told: [Fact?]
+        var observedFact: [Fact?]
         var problem: Fact?
         /// The node's value for the expression.
         var value: CELValue
@@ -28,10 +28,10 @@ struct TriggerView: Hashable, Sendable {
     /// The subset of `fields` that probes supply.
     private let observed: [String]
     /// Whether every result forces a reevaluation, because the condition reads the observation time or the clock.
-    private let isNeverSettled: Bool
+    private let alwaysReevaluates: Bool
     private let places: [NodeName: Int]
     private let selections: [String: [Int]]
-    private var sights: [Sight]
+    private var snapshots: [Snapshot]
     /// The condition's cached result for the current facts.
     private var verdict: Verdict?
     /// The parameters for a run, valid while the condition is true.
@@ -50,11 +50,11 @@ struct TriggerView: Hashable, Sendable {
         }
         self.fields = ResultTypes.node.fields.map(\.name).filter { wanted.contains($0) }
         self.observed = ResultTypes.observedFieldNames.filter { wanted.contains($0) }
-        self.isNeverSettled =
+        self.alwaysReevaluates =
             wanted.contains("observed_at") || expressions.contains { $0.cel.freeNames.contains("run") }
         var places: [NodeName: Int] = [:]
         var selections: [String: [Int]] = [:]
-        var sights: [Sight] = []
+        var snapshots: [Snapshot] = []
         // The context resolves names that are not selections, and selections with missing nodes.
         for name in expressions.flatMap(\.reads) where context.isWhole(selection: name) {
             let nodes = context.nodes(selectedBy: name).compactMap { context.binding.inventory[$0] }
@@ -62,13 +62,19 @@ struct TriggerView: Hashable, Sendable {
                 continue
             }
             for node in nodes where places[node.name] == nil {
-                places[node.name] = sights.count
-                let told = [Fact?](repeating: nil, count: self.observed.count)
-                sights.append(Sight(node: node, told: told, value: NodeValue.value(of: node, self.fields, seen: nil)))
+                places[node.name] = snapshots.count
+                let observedFact = [Fact?](repeating: nil, count: self.observed.count)
+                snapshots.append(
+                    Snapshot(
+                        node: node,
+                        observedFact: observedFact,
+                        value: NodeValue.value(of: node, self.fields, seen: nil)
+                    )
+                )
             }
             selections[name] = nodes.compactMap { places[$0.name] }
         }
-        self.sights = sights
+        self.snapshots = snapshots
         self.places = places
         self.selections = selections
     }
@@ -86,41 +92,41 @@ struct TriggerView: Hashable, Sendable {
         guard let place = self.places[node] else {
             return
         }
-        let isNews = self.isNeverSettled || self.isNews(facts, health, at: place)
-        self.sights[place].at = moment
+        let hasChanged = self.alwaysReevaluates || self.hasChanged(facts, health, at: place)
+        self.snapshots[place].at = moment
         // Later observations go stale later, so this time can only be too early.
         self.staleAt = self.staleAt ?? moment + span + Milliseconds(1)
-        if isNews {
+        if hasChanged {
             self.take(facts, health, at: place)
         }
     }
 
-    private func isNews(_ facts: [String: Fact], _ health: Fact?, at place: Int) -> Bool {
-        guard self.sights[place].at != nil else {
+    private func hasChanged(_ facts: [String: Fact], _ health: Fact?, at place: Int) -> Bool {
+        guard self.snapshots[place].at != nil else {
             return true
         }
         var isMissing = false
         for index in self.observed.indices {
             let fact = self.observed[index] == "health" ? health : facts[self.observed[index]]
-            guard fact == self.sights[place].told[index] else {
+            guard fact == self.snapshots[place].observedFact[index] else {
                 return true
             }
             isMissing = isMissing || fact == nil
         }
         // The problem is the reason for the unknown value of a missing fact.
-        return isMissing && facts["problem"] != self.sights[place].problem
+        return isMissing && facts["problem"] != self.snapshots[place].problem
     }
 
     private mutating func take(_ facts: [String: Fact], _ health: Fact?, at place: Int) {
         var facts = facts
         facts["health"] = health
-        self.sights[place].told = self.observed.map { facts[$0] }
-        self.sights[place].problem = facts["problem"]
-        let sight = self.sights[place]
-        self.sights[place].value = NodeValue.value(
-            of: sight.node,
+        self.snapshots[place].observedFact = self.observed.map { facts[$0] }
+        self.snapshots[place].problem = facts["problem"]
+        let snapshot = self.snapshots[place]
+        self.snapshots[place].value = NodeValue.value(
+            of: snapshot.node,
             self.fields,
-            seen: sight.at.map { NodeSnapshot(facts: facts, at: $0) }
+            seen: snapshot.at.map { NodeSnapshot(facts: facts, at: $0) }
         )
         self.verdict = nil
     }
@@ -128,28 +134,28 @@ struct TriggerView: Hashable, Sendable {
     /// Replaces facts older than `span` with unknown values that give the reason.
     ///
     /// It scans the nodes only when the oldest observation may have become stale.
-    mutating func forget(olderThan span: Milliseconds, at now: Instant) {
+    mutating func discard(olderThan span: Milliseconds, at now: Instant) {
         guard let staleAt = self.staleAt, staleAt <= now else {
             return
         }
-        for place in self.sights.indices {
-            guard let at = self.sights[place].at, now.elapsed(since: at) > span else {
+        for place in self.snapshots.indices {
+            guard let at = self.snapshots[place].at, now.elapsed(since: at) > span else {
                 continue
             }
-            self.sights[place].at = now
+            self.snapshots[place].at = now
             self.take(["problem": .string("the last probe result is \(now.elapsed(since: at)) old")], nil, at: place)
         }
-        self.staleAt = self.sights.lazy.compactMap(\.at).min().map { $0 + span + Milliseconds(1) }
+        self.staleAt = self.snapshots.lazy.compactMap(\.at).min().map { $0 + span + Milliseconds(1) }
     }
 
     /// The cached result, if it is still valid.
-    var settled: Verdict? { self.isNeverSettled ? nil : self.verdict }
+    var settled: Verdict? { self.alwaysReevaluates ? nil : self.verdict }
 
     /// The selections as the condition sees them now.
     var lists: NamedValues {
         var lists: NamedValues = [:]
         for (name, places) in self.selections {
-            lists.set(name, to: .list(places.map { self.sights[$0].value }))
+            lists.set(name, to: .list(places.map { self.snapshots[$0].value }))
         }
         return lists
     }

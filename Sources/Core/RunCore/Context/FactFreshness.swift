@@ -31,9 +31,9 @@ struct FactFreshness: Hashable, Sendable {
         }
     }
 
-    enum Standing: Hashable, Sendable {
+    enum Status: Hashable, Sendable {
         /// The lane's command is being decided, has been sent, is being verified, or is in doubt.
-        case underWay
+        case inProgress
         /// The lane waits until no other is in progress.
         case queued
     }
@@ -43,7 +43,7 @@ struct FactFreshness: Hashable, Sendable {
     private var changesAtLastAct = 0
     /// The unanswered probe requests.
     private var open = PendingProbes()
-    private var underWay = Lanes()
+    private var inProgress = Lanes()
     private var queued = Lanes()
     private var wasFreed = false
 
@@ -83,25 +83,25 @@ struct FactFreshness: Hashable, Sendable {
     // MARK: Turns
 
     func isAlone(_ lane: Lane) -> Bool {
-        switch self.underWay.count {
+        switch self.inProgress.count {
         case 0: true
-        case 1: self.underWay.contains(lane)
+        case 1: self.inProgress.contains(lane)
         default: false
         }
     }
 
     /// The first lane in progress by name, so that reasons are identical in every replay.
-    var actUnderWay: Lane? {
-        self.underWay.min()
+    var actionInProgress: Lane? {
+        self.inProgress.min()
     }
 
-    mutating func place(_ lane: Lane, _ standing: Standing?) {
-        if standing == .underWay {
-            self.underWay.insert(lane)
-        } else if self.underWay.remove(lane) {
+    mutating func place(_ lane: Lane, _ status: Status?) {
+        if status == .inProgress {
+            self.inProgress.insert(lane)
+        } else if self.inProgress.remove(lane) {
             self.wasFreed = true
         }
-        if standing == .queued {
+        if status == .queued {
             self.queued.insert(lane)
         } else {
             _ = self.queued.remove(lane)

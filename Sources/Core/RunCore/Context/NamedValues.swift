@@ -11,12 +11,12 @@ struct NamedValues: Hashable, Sendable {
         let name: String
         let value: CELValue
         /// Whether the value contains nodes, whose facts keep changing.
-        let holdsNodes: Bool
+        let containsNodes: Bool
 
         init(_ name: String, _ value: CELValue) {
             self.name = name
             self.value = value
-            self.holdsNodes = NodeValue.holdsNodes(value)
+            self.containsNodes = NodeValue.containsNodes(value)
         }
     }
 

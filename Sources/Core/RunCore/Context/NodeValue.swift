@@ -33,7 +33,7 @@ enum NodeValue {
         let unknown = CELValue.unknown(CELUnknown("a monitor does not know what others observed"))
         let source = NodeFields([node], 0, nil)
         let fields = ResultTypes.node.fields.map { field in
-            CELRecord.Field(field.name, source.told(field.name) ?? unknown)
+            CELRecord.Field(field.name, source.observedFact(field.name) ?? unknown)
         }
         return .record(CELRecord(ResultTypes.node.name, identity: node.name.text, fields: fields))
     }
@@ -76,10 +76,10 @@ enum NodeValue {
         return self.names(in: value).first
     }
 
-    static func holdsNodes(_ value: CELValue) -> Bool {
+    static func containsNodes(_ value: CELValue) -> Bool {
         switch value {
         case .record(let record): record.identity != nil && record.typeName == self.typeName
-        case .list(let elements): elements.contains { self.holdsNodes($0) }
+        case .list(let elements): elements.contains { self.containsNodes($0) }
         default: false
         }
     }
@@ -176,11 +176,11 @@ private final class NodeFields: CELFieldSource {
         {
             return fact.value
         }
-        return self.told(field) ?? self.unseen(field)
+        return self.observedFact(field) ?? self.unseen(field)
     }
 
     /// Returns a field from the inventory.
-    func told(_ field: String) -> CELValue? {
+    func observedFact(_ field: String) -> CELValue? {
         switch field {
         case "name": .string(self.nodes[self.place].name.text)
         case "voter": .bool(self.nodes[self.place].isVoter)
@@ -190,9 +190,9 @@ private final class NodeFields: CELFieldSource {
                 ?? .unknown(.noID(self.nodes[self.place].name))
         case "datacenter": .string(self.nodes[self.place].datacenter)
         case "rack": .string(self.nodes[self.place].rack)
-        case "data_dir": .string(self.nodes[self.place].dataFolder ?? "")
+        case "data_dir": .string(self.nodes[self.place].dataDir ?? "")
         case "log_dir":
-            .string(self.nodes[self.place].logFolder ?? self.nodes[self.place].dataFolder ?? "")
+            .string(self.nodes[self.place].logDir ?? self.nodes[self.place].dataDir ?? "")
         case "roles": .list(self.nodes[self.place].roles.map { .string($0) })
         case "labels":
             .map(

@@ -15,7 +15,7 @@ final class PlannedStep: Hashable, Sendable {
     let key: StepKey
     /// The specification of its action, or `nil` for a step without one.
     let acting: ActionSpecification?
-    let changesTheWorld: Bool
+    let isMutating: Bool
     /// The expressions that are evaluated on entry and read node facts.
     let readsAtEntry: [Expression]
     /// The batching of its command's targets.
@@ -38,7 +38,7 @@ final class PlannedStep: Hashable, Sendable {
         self.verb = state.action.verb
         self.key = StepKey(state.step.text)
         self.acting = state.action.acting
-        self.changesTheWorld = state.action.effect?.changesTheWorld ?? false
+        self.isMutating = state.action.effect?.isMutating ?? false
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
         if case .choose(let action) = state.action {
@@ -58,7 +58,7 @@ final class PlannedStep: Hashable, Sendable {
     /// Whether a completed action whose effect was not verified may be sent again.
     ///
     /// Service commands always may.
-    var mayBeDoneAgain: Bool {
+    var mayBeResent: Bool {
         if case .run(let action) = self.state.action, case .service = action.command { return true }
         return self.acting?.repeating == .safe
     }
@@ -84,7 +84,7 @@ final class SharedBinding: Hashable, Sendable {
     /// The node names in inventory order.
     let nodeNames: [NodeName]
     /// The values of the nodes before any probe, in inventory order.
-    let unseenNodes: [CELValue]
+    let unobservedNodes: [CELValue]
 
     init(_ binding: RunBinding) {
         self.binding = binding
@@ -95,7 +95,7 @@ final class SharedBinding: Hashable, Sendable {
         }
         let nodes = binding.inventory.nodes
         self.nodeNames = nodes.map(\.name)
-        self.unseenNodes = nodes.indices.map { NodeValue.value(ofNodeAt: $0, in: nodes, seen: nil) }
+        self.unobservedNodes = nodes.indices.map { NodeValue.value(ofNodeAt: $0, in: nodes, seen: nil) }
     }
 
     subscript(id: StateID) -> PlannedStep {
@@ -103,11 +103,11 @@ final class SharedBinding: Hashable, Sendable {
     }
 
     /// Up to this many nodes, linear search is faster than binary search.
-    private static let fewNodes = 16
+    private static let linearSearchLimit = 16
 
     /// Returns a node's index in the inventory.
     func place(of node: NodeName) -> Int? {
-        self.nodeNames.count > Self.fewNodes
+        self.nodeNames.count > Self.linearSearchLimit
             ? self.binding.inventory.position(of: node) : self.nodeNames.firstIndex(of: node)
     }
 

@@ -25,7 +25,7 @@ extension RunContext {
     /// The value of a name at the root of an expression; `nil` for a name that the checker would have refused.
     private func value(ofRoot name: String) -> CELValue? {
         if let entry = self.variable(name) {
-            return entry.holdsNodes ? NodeValue.refreshed(entry.value, in: self) : entry.value
+            return entry.containsNodes ? NodeValue.refreshed(entry.value, in: self) : entry.value
         }
         switch name {
         case "parameters":

@@ -78,7 +78,7 @@ struct RunContext: Hashable, Sendable {
     }
 
     /// Clears the doubts, because a successful run has resolved or compensated for them.
-    mutating func forgetDoubts() {
+    mutating func clearDoubts() {
         self.leftInDoubt = []
     }
 
@@ -87,7 +87,7 @@ struct RunContext: Hashable, Sendable {
     mutating func ask(for effect: RunEffect) {
         switch effect {
         case .observe(let request, _): self.touched.ask(request, at: self.now)
-        case .act(let act) where act.effectClass.changesTheWorld: self.touched.act()
+        case .act(let act) where act.effectClass.isMutating: self.touched.act()
         default: break
         }
         self.add(effect)
@@ -213,7 +213,7 @@ struct RunContext: Hashable, Sendable {
     }
 
     /// Marks all facts as stale, because we have changed the cluster.
-    mutating func worldChanged() {
+    mutating func invalidateFacts() {
         self.touched.change()
     }
 
@@ -225,12 +225,12 @@ struct RunContext: Hashable, Sendable {
     }
 
     /// One of the lanes with an action in progress.
-    var actUnderWay: FactFreshness.Lane? {
-        self.touched.actUnderWay
+    var actionInProgress: FactFreshness.Lane? {
+        self.touched.actionInProgress
     }
 
-    mutating func place(_ lane: FactFreshness.Lane, _ standing: FactFreshness.Standing?) {
-        self.touched.place(lane, standing)
+    mutating func place(_ lane: FactFreshness.Lane, _ status: FactFreshness.Status?) {
+        self.touched.place(lane, status)
     }
 
     /// Whether a queued lane may now take its turn.
@@ -254,7 +254,7 @@ struct RunContext: Hashable, Sendable {
 
     /// Returns the current value of the node at this inventory index.
     func value(ofNodeAt place: Int) -> CELValue {
-        self.observation(at: place)?.value ?? self.pinned.unseenNodes[place]
+        self.observation(at: place)?.value ?? self.pinned.unobservedNodes[place]
     }
 
     /// Returns the sorted nodes that `expression` reads and whose facts are stale.

@@ -120,7 +120,7 @@ extension RunContext {
     /// The typical nesting depth of step lists.
     private static let usualScopes = 4
 
-    mutating func makeRoomForScopes() {
+    mutating func reserveScopeCapacity() {
         self.scopes.reserveCapacity(Self.usualScopes)
     }
 

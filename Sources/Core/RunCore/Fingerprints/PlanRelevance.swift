@@ -100,14 +100,14 @@ package struct PlanRelevance: Sendable {
 
     /// The live sets by region and index.
     private var places: [[Place?]]
-    let liveAtTheEnd: Live
+    let liveInCleanup: Live
     let liveAnywhere: Live
     private(set) var readsReason = false
     private(set) var readsElapsed = false
     private(set) var readsStaleFacts = false
     /// Whether actions may be undone, so that they must be remembered.
     let undoes: Bool
-    private var regionsEnteredAgain: Set<RegionID> = []
+    private var reenteredRegions: Set<RegionID> = []
     /// The node fields that invariants read when an action is decided.
     private let judged: Set<String>
 
@@ -129,7 +129,7 @@ package struct PlanRelevance: Sendable {
             everything.join(works[id])
             everything.join(entries[id])
             if state.destinations.contains(where: { $0 <= id.index }) {
-                self.regionsEnteredAgain.insert(id.region)
+                self.reenteredRegions.insert(id.region)
             }
             if case .run(let action) = state.action, let verify = action.verify, !verify.expect.reads.isEmpty {
                 self.readsStaleFacts = true
@@ -137,7 +137,7 @@ package struct PlanRelevance: Sendable {
         }
         self.readsReason = everything.readsReason
         self.readsElapsed = everything.readsElapsed
-        self.undoes = plan.undoesSomewhere
+        self.undoes = plan.undoesAnywhere
         let sources = NodeSources(plan)
         let walk = LivenessAnalysis(plan: plan, entries: entries, works: works)
         var end = StateReads()
@@ -147,7 +147,7 @@ package struct PlanRelevance: Sendable {
         for undo in self.undoes ? plan.states.compactMap(\.state.undo) : [] {
             end.join(walk.all(in: undo))
         }
-        self.liveAtTheEnd = Live(end, entering: end, sources, plan, judged: judgedFields)
+        self.liveInCleanup = Live(end, entering: end, sources, plan, judged: judgedFields)
         self.liveAnywhere = Live(everything, entering: everything, sources, plan, judged: judgedFields)
         var found: [StateID: (entering: StateReads, working: StateReads)] = [:]
         walk.add(Plan.main, after: end, to: &found)
@@ -191,8 +191,8 @@ package struct PlanRelevance: Sendable {
     }
 
     /// Whether a state of the region can be re-entered, so that its visit count matters.
-    func isEnteredAgain(_ region: RegionID) -> Bool {
-        self.regionsEnteredAgain.contains(region)
+    func isReentered(_ region: RegionID) -> Bool {
+        self.reenteredRegions.contains(region)
     }
 }
 
@@ -288,7 +288,7 @@ private struct LivenessAnalysis {
 
 extension Plan {
     /// Whether this runbook, or one that it calls, undoes its actions on failure.
-    package var undoesSomewhere: Bool {
+    package var undoesAnywhere: Bool {
         self.undoesOnFailure ?? false
             || self.states.contains { _, state in
                 if case .call(let action) = state.action { action.regions.undoes } else { false }

@@ -111,7 +111,7 @@ extension StepMachine {
     /// Timers of this step, without those of the steps inside it.
     fileprivate var ownTimers: [Instant] {
         switch self.phase {
-        case .guarding, .preparing, .probing, .telling, .over: []
+        case .guarding, .preparing, .probing, .notifying, .over: []
         case .watching(let watch): watch.value.wakeAt.map { [$0] } ?? []
         case .commanding(let command): command.wakeUps
         case .asking(let gate): [gate.gate.deadline]
@@ -125,7 +125,7 @@ extension StepMachine {
     var isWorking: Bool {
         switch self.phase {
         case .guarding, .preparing, .over: false
-        case .probing, .watching, .commanding, .asking, .telling, .pausing, .looping, .branching, .calling: true
+        case .probing, .watching, .commanding, .asking, .notifying, .pausing, .looping, .branching, .calling: true
         }
     }
 
@@ -135,9 +135,9 @@ extension StepMachine {
 
     fileprivate var limits: [Instant] {
         switch self.phase {
-        case .watching(let watch): watch.value.givesUpAt.map { [$0] } ?? []
-        case .commanding(let command): command.givesUpAt
-        case .guarding, .preparing, .probing, .telling, .asking, .pausing, .looping, .branching, .calling, .over: []
+        case .watching(let watch): watch.value.verifyDeadline.map { [$0] } ?? []
+        case .commanding(let command): command.verifyDeadline
+        case .guarding, .preparing, .probing, .notifying, .asking, .pausing, .looping, .branching, .calling, .over: []
         }
     }
 
@@ -179,7 +179,7 @@ extension StepMachine {
             for person in gate.grantedBy {
                 fingerprint.mix(person.text)
             }
-        case .telling: fingerprint.mix(7)
+        case .notifying: fingerprint.mix(7)
         case .pausing: fingerprint.mix(8)
         case .looping(let loop):
             fingerprint.mix(9)

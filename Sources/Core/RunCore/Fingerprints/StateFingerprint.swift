@@ -107,13 +107,13 @@ package struct StateFingerprint: Hashable, Sendable {
     }
 
     /// Mixes an observation exactly as its facts would be mixed.
-    mutating func mix(_ sight: NodeSnapshot, _ live: PlanRelevance.Live) {
-        guard sight.isAllObserved else {
-            self.mix(sight.facts, live.seenFieldList)
+    mutating func mix(_ snapshot: NodeSnapshot, _ live: PlanRelevance.Live) {
+        guard snapshot.isAllObserved else {
+            self.mix(snapshot.facts, live.seenFieldList)
             return
         }
         for (place, index) in live.observedFields {
-            if let fact = sight.observed[index] {
+            if let fact = snapshot.observed[index] {
                 self.mix(UInt64(place) << 32 | 1)
                 self.mix(fact)
             }

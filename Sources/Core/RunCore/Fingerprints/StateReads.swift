@@ -132,7 +132,7 @@ struct NodeSources {
     init(_ plan: Plan) {
         self.selections = Set(plan.selections.map(\.name))
         self.isOpen =
-            plan.undoesSomewhere || plan.states.contains { if case .call = $0.state.action { true } else { false } }
+            plan.undoesAnywhere || plan.states.contains { if case .call = $0.state.action { true } else { false } }
         for (_, state) in plan.states {
             switch state.action {
             case .set(let values):

@@ -22,7 +22,7 @@ package struct AssumedResults: Sendable {
             self.steps.append(act.step.stepName)
         }
         self.dependents.formUnion(act.step.names)
-        var report = CommandReport(.exited(status: act.doneStatus))
+        var report = CommandReport(.exited(status: act.successStatus))
         report.isAssumed = true
         return report
     }
@@ -39,7 +39,7 @@ package struct AssumedResults: Sendable {
 
     /// Whether the action is a check: it only reads, and the run continues elsewhere if it fails.
     package func isBranching(on act: Action) -> Bool {
-        !act.effectClass.changesTheWorld
+        !act.effectClass.isMutating
             && self.plan.states.contains { _, state in
                 act.step.names.contains(state.step) && ![.fail, state.routes.succeeded].contains(state.routes.failed)
             }

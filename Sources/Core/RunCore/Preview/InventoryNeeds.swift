@@ -135,7 +135,7 @@ struct InventoryNeeds {
 
     private func dataDirectory(of nodes: [Node], at place: Place) -> [UnmetNeed] {
         let help = "set 'data_dir' on each of these nodes; for ZooKeeper it is the directory with 'myid'"
-        return self.need("'data_dir'", missingOn: nodes.filter { $0.dataFolder == nil }, at: place, help)
+        return self.need("'data_dir'", missingOn: nodes.filter { $0.dataDir == nil }, at: place, help)
     }
 
     /// Finds the directories, ids and labels of its targets that a command contains.
@@ -147,7 +147,7 @@ struct InventoryNeeds {
             let path = Array(reference.path.dropFirst())
             switch path.first {
             case "data_dir": return self.dataDirectory(of: nodes, at: place)
-            case "log_dir": return self.dataDirectory(of: nodes.filter { $0.logFolder == nil }, at: place)
+            case "log_dir": return self.dataDirectory(of: nodes.filter { $0.logDir == nil }, at: place)
             case "id":
                 return self.need(
                     "'id'",

@@ -14,18 +14,18 @@ package struct PlanPreview: Sendable {
     /// The current runbook's selections whose nodes are known.
     private var selections: Set<String> = []
     private let plan: Plan
-    private let longestLook: Milliseconds
+    private let maxProbeDuration: Milliseconds
     private var bounds: ListBound
     package private(set) var steps: [Step] = []
     /// The worst-case duration of the main list, without `on_failure` and `finally`.
     package private(set) var worst = Milliseconds.zero
-    private var worstAtTheEnd = Milliseconds.zero
+    private var worstOfCleanup = Milliseconds.zero
     /// The worst-case duration of all undo steps in sequence.
     private var worstOfUndoing = Milliseconds.zero
     /// How long the last visited step can continue after being stopped, because a called runbook runs its cleanup
     /// lists.
-    private var tidying = Milliseconds.zero
-    private var tidyingOfMain = Milliseconds.zero
+    private var cleanupTime = Milliseconds.zero
+    private var cleanupTimeOfMain = Milliseconds.zero
     /// The step that contributes most to the worst case.
     package private(set) var dominating: StepName?
     /// The duration of the whole run if everything succeeds, made up of pauses and the hold times of waits.
@@ -57,7 +57,7 @@ package struct PlanPreview: Sendable {
         context.resolveSelections()
         self.context = context
         self.plan = binding.plan
-        self.longestLook = binding.inventory.longestLook
+        self.maxProbeDuration = binding.inventory.maxProbeDuration
         self.growing = binding.plan.growingVariables
         self.bounds = ListBound(inventory: binding.inventory.nodes.count, names: [:])
         self.know(binding.plan.selections)
@@ -89,25 +89,25 @@ package struct PlanPreview: Sendable {
 
     private mutating func walk() {
         (self.steps, self.unbounded) = ([], [])
-        (self.worstAtTheEnd, self.worstOfUndoing) = (.zero, .zero)
-        self.tidying = .zero
+        (self.worstOfCleanup, self.worstOfUndoing) = (.zero, .zero)
+        self.cleanupTime = .zero
         let main = self.add(Plan.main, depth: 0)
-        self.tidyingOfMain = self.tidying
+        self.cleanupTimeOfMain = self.cleanupTime
         (self.worst, self.dominating, self.shortest) = (
             main.worst, main.dominating, min(main.best, self.plan.deadline ?? main.best)
         )
-        if self.plan.deadline != nil, self.tidying != Self.endless {
+        if self.plan.deadline != nil, self.cleanupTime != Self.endless {
             self.unbounded = []
         }
         for region in [self.plan.onFailure, self.plan.finally].compactMap({ $0 }) {
             let list = self.add(region, depth: 0)
-            self.worstAtTheEnd = self.worstAtTheEnd + list.worst
+            self.worstOfCleanup = self.worstOfCleanup + list.worst
             self.shortest = self.shortest + (region == self.plan.finally ? list.best : .zero)
         }
     }
 
     /// The reason that the worst case is unbounded and how to fix it, or `nil` if it is bounded.
-    package var boundlessText: String? {
+    package var unboundedReason: String? {
         guard self.longest == Self.endless else {
             return nil
         }
@@ -121,8 +121,8 @@ package struct PlanPreview: Sendable {
     /// Commands in flight at a deadline get time to stop. Only the deadline bounds the wait for an operator to resolve
     /// a command in doubt.
     package var longest: Milliseconds {
-        let main = self.plan.deadline.map { min(self.worst, $0 + Self.stopping + self.tidyingOfMain) } ?? self.worst
-        return main + self.worstAtTheEnd + (self.plan.undoesSomewhere ? self.worstOfUndoing : .zero)
+        let main = self.plan.deadline.map { min(self.worst, $0 + Self.stopping + self.cleanupTimeOfMain) } ?? self.worst
+        return main + self.worstOfCleanup + (self.plan.undoesAnywhere ? self.worstOfUndoing : .zero)
     }
 
     // MARK: Regions
@@ -162,20 +162,20 @@ package struct PlanPreview: Sendable {
                 )
             )
             let known = self.unbounded.count
-            let tidyingOfOthers = exchange(&self.tidying, with: .zero)
+            let tidyingOfOthers = exchange(&self.cleanupTime, with: .zero)
             let undoingOfOthers = exchange(&self.worstOfUndoing, with: .zero)
             var (best, worst) = self.times(of: state, targets)
             if let inside = self.times(inside: state, elements, depth) {
                 (best, worst) = inside
             }
             let planned = self.context.step(StateID(region: region, index: place))
-            worst = worst + self.longestLook * planned.mostLooks(onTargets: targets?.most ?? 1, in: self.plan)
+            worst = worst + self.maxProbeDuration * planned.maxProbeRounds(onTargets: targets?.most ?? 1, in: self.plan)
             worst = self.unsettled.contains(state.step) ? Self.endless : worst
             if let deadline = state.deadline {
                 worst = self.cut(worst, of: state, at: deadline, known)
                 best = min(best, deadline)
             }
-            self.tidying = max(self.tidying, tidyingOfOthers)
+            self.cleanupTime = max(self.cleanupTime, tidyingOfOthers)
             if let undo = state.undo {
                 // An undo runs at the end of the run, if at all.
                 let worst = self.add(undo, depth: depth + 1).worst
@@ -208,10 +208,10 @@ package struct PlanPreview: Sendable {
         case .forEach(let loop): return self.times(of: loop, state, elements, depth)
         case .parallel(let parallel):
             let branches = parallel.branches.map { self.add($0.body, depth: depth + 1) }
-            self.tidying = self.tidying * (self.takesTurns(state) ? branches.count : 1)
+            self.cleanupTime = self.cleanupTime * (self.serializesActions(state) ? branches.count : 1)
             let needed = parallel.join.needed(of: branches.count)
             let ends = branches.map(\.best).sorted()
-            let worst = branches.map(\.worst).reduce(.zero) { self.takesTurns(state) ? $0 + $1 : max($0, $1) }
+            let worst = branches.map(\.worst).reduce(.zero) { self.serializesActions(state) ? $0 + $1 : max($0, $1) }
             return (ends.prefix(max(needed, 1)).last ?? .zero, worst)
         case .call(let call): return self.times(of: call, state, depth)
         case .probe, .wait, .run, .request, .approve, .notify, .choose, .set, .pause, .finish: return nil
@@ -234,10 +234,10 @@ package struct PlanPreview: Sendable {
         if let deadline = call.regions.deadline {
             main.worst = self.cut(main.worst, of: state, at: deadline, known)
         }
-        let inside = self.tidying
+        let inside = self.cleanupTime
         let rest = [call.regions.onFailure, call.regions.finally].compactMap { $0 }
             .reduce(Milliseconds.zero) { $0 + self.add($1, depth: depth + 1).worst }
-        self.tidying = inside + rest
+        self.cleanupTime = inside + rest
         return (main.best, main.worst + rest)
     }
 
@@ -249,8 +249,8 @@ package struct PlanPreview: Sendable {
     ) -> (best: Milliseconds, worst: Milliseconds) {
         let pause = state.pause.map { self.length($0, of: state) } ?? loop.pause
         let body = self.add(loop.body, depth: depth + 1)
-        if self.takesTurns(state) {
-            self.tidying = self.tidying * max(loop.serial.resolved(of: elements?.most ?? Int(Int32.max)), 1)
+        if self.serializesActions(state) {
+            self.cleanupTime = self.cleanupTime * max(loop.serial.resolved(of: elements?.most ?? Int(Int32.max)), 1)
         }
         let undoing = self.worstOfUndoing
         let round = body.worst + pause
@@ -273,7 +273,7 @@ package struct PlanPreview: Sendable {
         // Each ending iteration restarts the pause for all slots, so they drift apart.
         let staggered = body.worst * (rounds + 1) + pause * most
         let together = pause > .zero ? min(staggered, round * most) : round * rounds
-        return (best, self.takesTurns(state) ? round * most : together)
+        return (best, self.serializesActions(state) ? round * most : together)
     }
 
     /// Returns the maximum number of rounds for up to `count` items.
@@ -286,8 +286,8 @@ package struct PlanPreview: Sendable {
     /// Whether the step contains a mutating action with `require`.
     ///
     /// Such an action waits for all others, which can serialize parallel work.
-    private func takesTurns(_ state: PlanState) -> Bool {
-        self.plan.holds(in: state) { $0.require != nil && $0.action.acting?.effect.changesTheWorld ?? false }
+    private func serializesActions(_ state: PlanState) -> Bool {
+        self.plan.holds(in: state) { $0.require != nil && $0.action.acting?.effect.isMutating ?? false }
     }
 
     /// Caps the last visited step's worst case at a deadline, and drops the unbounded durations that were found inside
@@ -298,11 +298,11 @@ package struct PlanPreview: Sendable {
         at deadline: Milliseconds,
         _ known: Int
     ) -> Milliseconds {
-        if self.tidying != Self.endless {
+        if self.cleanupTime != Self.endless {
             self.unbounded.removeSubrange(known...)
         }
         let stopping = self.plan.holds(in: state) { $0.action.acting != nil } ? Self.stopping : .zero
-        return min(worst, deadline + stopping + self.tidying)
+        return min(worst, deadline + stopping + self.cleanupTime)
     }
 
     // MARK: Steps
@@ -462,10 +462,10 @@ package struct PlanPreview: Sendable {
             let pauses = action.batch.pause * (batches - 1)
             let one = state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero
             // Mutating commands with `require` run one at a time, regardless of the batch size.
-            let isSingle = state.require != nil && action.fullEffect.changesTheWorld
+            let isSingle = state.require != nil && action.fullEffect.isMutating
             return (pauses, one * (isSingle ? count : batches) + pauses)
         case .request: return (.zero, state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero)
-        case .notify: return (.zero, Notice.longestDelivery)
+        case .notify: return (.zero, Notice.maxDeliveryTime)
         case .choose, .set, .finish, .forEach, .parallel, .call: return (.zero, .zero)
         }
     }

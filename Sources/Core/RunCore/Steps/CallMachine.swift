@@ -95,15 +95,15 @@ struct CallMachine: Hashable, Sendable {
             return nil
         }
         self.inside = .nothing
-        self.exchangeReasons(&context)
+        self.swapReasons(&context)
         let ending = body(&runbook.value, &context)
-        self.exchangeReasons(&context)
+        self.swapReasons(&context)
         self.inside = .runbook(runbook)
         return ending.map { self.completion($0, &context) }
     }
 
     /// Swaps the caller's and the callee's reason and failed step.
-    private mutating func exchangeReasons(_ context: inout RunContext) {
+    private mutating func swapReasons(_ context: inout RunContext) {
         swap(&self.reason, &context.reason)
         swap(&self.failedStep, &context.failedStep)
     }

@@ -30,7 +30,7 @@ struct LoopMachine: Hashable, Sendable {
     private var restUntil: Instant?
     private var isStopping = false
     /// Whether the running iterations were asked to stop.
-    private var hasToldToStop = false
+    private var hasRequestedStop = false
     private var finish: Finish? {
         didSet { self.isStopping = self.isStopping || self.finish != nil }
     }
@@ -80,7 +80,7 @@ struct LoopMachine: Hashable, Sendable {
 
     mutating func stop(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
         self.isStopping = true
-        self.hasToldToStop = true
+        self.hasRequestedStop = true
         self.eachRunning(step, &context) { sequence, context in
             sequence.cancel(&context)
         }
@@ -136,7 +136,7 @@ struct LoopMachine: Hashable, Sendable {
         case .failed(let key, let outcome, let reason):
             self.outcomes[index] = outcome
             self.failures += 1
-            if !self.hasToldToStop || outcome == .inDoubt {
+            if !self.hasRequestedStop || outcome == .inDoubt {
                 self.lastFailure = "\(key): \(reason)"
             }
             if !self.isStopping, self.failures >= action.stopAfterFailures, self.next < self.elements.count {
@@ -176,10 +176,10 @@ struct LoopMachine: Hashable, Sendable {
 
     /// Stops the running iterations once one of them has ended the loop.
     private mutating func stopOthers(_ action: ForEachAction, _ step: StepMachine, _ context: inout RunContext) {
-        guard !self.hasToldToStop, self.finish != nil || self.failures >= action.stopAfterFailures else {
+        guard !self.hasRequestedStop, self.finish != nil || self.failures >= action.stopAfterFailures else {
             return
         }
-        self.hasToldToStop = true
+        self.hasRequestedStop = true
         self.eachRunning(step, &context) { sequence, context in
             sequence.cancel(&context)
         }
@@ -243,7 +243,7 @@ extension LoopMachine {
             }
         }
         fingerprint.mix(self.outcomes.values.contains(.inDoubt))
-        fingerprint.mix(self.hasToldToStop)
+        fingerprint.mix(self.hasRequestedStop)
         fingerprint.mix(self.restUntil != nil)
         fingerprint.mix(self.isStopping)
         fingerprint.mix(self.finish?.outcome.rawValue ?? "")

@@ -47,7 +47,7 @@ struct ParallelMachine: Hashable, Sendable {
                 self.running.append(Running(index: index, sequence: sequence))
             }
         }
-        return self.goOn(action, &context)
+        return self.reportProgress(action, &context)
     }
 
     mutating func handle(
@@ -94,7 +94,7 @@ struct ParallelMachine: Hashable, Sendable {
             return nil
         }
         self.moveAll(move, action, &context)
-        return self.goOn(action, &context)
+        return self.reportProgress(action, &context)
     }
 
     private mutating func moveAll(
@@ -131,7 +131,7 @@ struct ParallelMachine: Hashable, Sendable {
         return self.finish != nil || succeeded >= action.join.needed(of: action.branches.count)
     }
 
-    private mutating func goOn(_ action: ParallelAction, _ context: inout RunContext) -> StepCompletion? {
+    private mutating func reportProgress(_ action: ParallelAction, _ context: inout RunContext) -> StepCompletion? {
         if !self.isDecided, !self.isStopping, self.isEnough(action) {
             self.isDecided = true
             self.moveAll(.cancel, action, &context)

@@ -100,7 +100,7 @@ struct RunbookMachine: Hashable, Sendable {
     ///
     /// `reason` is `nil` if an outer machine has already recorded one.
     mutating func cancel(because reason: String?, _ context: inout RunContext) -> Ending? {
-        guard !self.isCancelled, !self.isAtItsEnd else {
+        guard !self.isCancelled, !self.isFinalizing else {
             return nil
         }
         self.isCancelled = true
@@ -112,7 +112,7 @@ struct RunbookMachine: Hashable, Sendable {
 
     /// Marks the runbook as cancelling, for ``resume(_:)`` to act on.
     mutating func markCancelling(_ context: RunContext) {
-        guard !self.isCancelled, !self.isAtItsEnd else {
+        guard !self.isCancelled, !self.isFinalizing else {
             return
         }
         self.isCancelled = true
@@ -136,7 +136,7 @@ struct RunbookMachine: Hashable, Sendable {
     // MARK: Queries
 
     /// Whether only `finally` is left.
-    var isAtItsEnd: Bool {
+    var isFinalizing: Bool {
         switch self.stage {
         case .finally, .over: true
         case .ready, .main, .undoing, .onFailure: false
@@ -198,7 +198,7 @@ struct RunbookMachine: Hashable, Sendable {
                 return nil
             }
             self.restoreReason(&context)
-            context.forgetUndoable(under: "\(self.prefix)finally/")
+            context.removeUndoEntries(under: "\(self.prefix)finally/")
             return self.end()
         case .ready, .over: return nil
         }
@@ -243,7 +243,7 @@ struct RunbookMachine: Hashable, Sendable {
             return self.enterOnFailure(&context)
         }
         let mine = context.undoable.filter { $0.key.text.hasPrefix(self.prefix) }
-        context.forgetUndoable(under: self.prefix)
+        context.removeUndoEntries(under: self.prefix)
         self.keepReason(context)
         self.stage = .undoing(CopyOnWriteBox(UndoMachine(mine)))
         return self.make(.enter, &context)
@@ -253,7 +253,7 @@ struct RunbookMachine: Hashable, Sendable {
         if !self.isCancelled {
             self.restoreReason(&context)
         }
-        context.forgetUndoable(under: "undo/\(self.prefix)")
+        context.removeUndoEntries(under: "undo/\(self.prefix)")
         if case .stopped(let reason) = ending, !self.prefix.isEmpty {
             let call = StepKey(String(self.prefix.dropLast()))
             context.undoable.append(UndoEntry(halfUndone: call, self.regions.main, because: reason))
@@ -285,12 +285,12 @@ struct RunbookMachine: Hashable, Sendable {
         if !self.isCancelled {
             self.restoreReason(&context)
         }
-        context.forgetUndoable(under: "\(self.prefix)on_failure/")
+        context.removeUndoEntries(under: "\(self.prefix)on_failure/")
         switch ending {
         case .finished(_, let reason) where self.verdict == .escalated:
             // The undo has stopped, and no `finish` can override that.
-            let isTold = reason.firstRange(of: context.reason) != nil
-            context.reason = isTold ? reason : reason.isEmpty ? context.reason : "\(reason); \(context.reason)"
+            let isNotified = reason.firstRange(of: context.reason) != nil
+            context.reason = isNotified ? reason : reason.isEmpty ? context.reason : "\(reason); \(context.reason)"
         case .finished(let outcome, let reason):
             self.verdict = outcome
             if !reason.isEmpty {
@@ -386,14 +386,14 @@ extension RunbookMachine {
         }
         // The analysis does not separate the reads of a called runbook's cleanup lists from other reads.
         let seesAll = self.isInMain || isCalled
-        self.outer.mix(into: &fingerprint, live: seesAll ? view.liveAnywhere : view.liveAtTheEnd)
+        self.outer.mix(into: &fingerprint, live: seesAll ? view.liveAnywhere : view.liveInCleanup)
     }
 
     /// Returns the live set at the position of its outermost step.
     func ahead(_ view: PlanRelevance) -> PlanRelevance.Live {
         switch self.stage {
         case .main(let sequence), .onFailure(let sequence), .finally(let sequence): sequence.value.ahead(view)
-        case .undoing: view.liveAtTheEnd
+        case .undoing: view.liveInCleanup
         case .ready, .over: view.liveAnywhere
         }
     }

@@ -266,7 +266,7 @@ struct StepCompletion: Hashable, Sendable {
     var reason: String?
     var results: [CELValue] = []
     /// The indices of the results whose commands completed but whose effect was not verified.
-    var unproven: [Int] = []
+    var unverified: [Int] = []
     var items: [CELValue] = []
     var branches: [BranchRecord] = []
     var values: NamedValues = [:]
@@ -294,7 +294,7 @@ extension SequenceMachine {
         fingerprint.mix(UInt64(self.region.index))
         fingerprint.mix(self.prefix)
         fingerprint.mix(self.isCancelling)
-        if view.isEnteredAgain(self.region) {
+        if view.isReentered(self.region) {
             self.visits.mix(into: &fingerprint)
         }
         let live = self.ahead(view)

@@ -44,7 +44,7 @@ extension StepMachine {
             let completion = self.move(&call.value, move, &context)
             self.phase = .calling(call)
             return self.adjusted(completion)
-        case .guarding, .preparing, .probing, .asking, .telling, .pausing, .over: return nil
+        case .guarding, .preparing, .probing, .asking, .notifying, .pausing, .over: return nil
         }
     }
 
@@ -128,7 +128,7 @@ extension StepMachine {
             self.phase = .over
             call.value.markStopping(context)
             self.phase = .calling(call)
-        case .guarding, .preparing, .probing, .watching, .asking, .telling, .pausing, .over: break
+        case .guarding, .preparing, .probing, .watching, .asking, .notifying, .pausing, .over: break
         }
     }
 

@@ -58,7 +58,7 @@ extension StepMachine {
                 return StepCompletion(.refused, reason: context.undetermined("a value in the probe"))
             }
             var watch = WaitMachine(order: order, until: context.now + (self.timeout ?? action.timeout))
-            watch.look(&context)
+            watch.sendProbes(&context)
             self.phase = .watching(CopyOnWriteBox(watch))
             return nil
         }
@@ -100,15 +100,15 @@ extension StepMachine {
             severity: action.severity,
             message: context.text(of: action.message)
         )
-        self.phase = .telling(notice)
-        context.ask(for: .tell(notice))
+        self.phase = .notifying(notice)
+        context.ask(for: .notify(notice))
         return nil
     }
 
     /// Completes a `notify` step, which succeeds if at least one channel accepted the message.
     ///
     /// Failed deliveries are recorded with their reasons.
-    func finishTelling(_ deliveries: [Delivery]) -> StepCompletion {
+    func finishNotify(_ deliveries: [Delivery]) -> StepCompletion {
         let problems = deliveries.compactMap { delivery in
             delivery.problem.map { "\(delivery.channel): \($0)" }
         }

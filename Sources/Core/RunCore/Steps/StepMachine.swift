@@ -26,7 +26,7 @@ struct StepMachine: Hashable, Sendable {
         case watching(CopyOnWriteBox<WaitMachine>)
         case commanding(CommandMachine)
         indirect case asking(ApprovalGate)
-        indirect case telling(Notice)
+        indirect case notifying(Notice)
         case pausing(until: Instant)
         case looping(CopyOnWriteBox<LoopMachine>)
         case branching(CopyOnWriteBox<ParallelMachine>)
@@ -106,11 +106,11 @@ struct StepMachine: Hashable, Sendable {
                 return nil
             }
             return self.finishProbe(order, reports, context)
-        case .telling(let notice):
-            guard case .told(notice.id, let deliveries, _) = event else {
+        case .notifying(let notice):
+            guard case .notified(notice.id, let deliveries, _) = event else {
                 return nil
             }
-            return self.finishTelling(deliveries)
+            return self.finishNotify(deliveries)
         case .pausing(let until):
             guard case .clockReached = event, context.now >= until else {
                 return nil
@@ -148,7 +148,8 @@ struct StepMachine: Hashable, Sendable {
             self.stopping = outcome == .cancelled ? stop : self.stopping
             switch self.phase {
             case .looping, .branching, .calling: return context.isCancelling ? self.moveNested(.stop, &context) : nil
-            case .guarding, .preparing, .probing, .watching, .commanding, .asking, .telling, .pausing, .over: return nil
+            case .guarding, .preparing, .probing, .watching, .commanding, .asking, .notifying, .pausing, .over:
+                return nil
             }
         }
         self.stopping = stop
@@ -158,8 +159,8 @@ struct StepMachine: Hashable, Sendable {
                 context.ask(for: .closeGate(self.key))
             }
             return stop.completion
-        case .telling(let notice):
-            context.withdraw(.tell(notice))
+        case .notifying(let notice):
+            context.withdraw(.notify(notice))
             return stop.completion
         case .commanding, .looping, .branching, .calling:
             return self.moveNested(.stop, &context)
@@ -185,7 +186,7 @@ struct StepMachine: Hashable, Sendable {
         case .asking where self.stopping != nil:
             context.ask(for: .closeGate(self.key))
             return self.stopping?.completion
-        case .guarding, .preparing, .probing, .telling, .pausing, .watching:
+        case .guarding, .preparing, .probing, .notifying, .pausing, .watching:
             if let stopping {
                 return stopping.completion
             }
@@ -198,7 +199,7 @@ struct StepMachine: Hashable, Sendable {
             self.ask(again: request, for: self.planned.preparedExpressions(in: context.plan), &context)
         case .probing(let request, let order): context.ask(for: .probe(request, order))
         case .asking(let gate): context.ask(for: .openGate(gate.gate))
-        case .telling(let notice): context.ask(for: .tell(notice))
+        case .notifying(let notice): context.ask(for: .notify(notice))
         case .pausing, .over: break
         case .watching, .commanding, .looping, .branching, .calling: return self.moveNested(.resume, &context)
         }
@@ -216,7 +217,7 @@ struct StepMachine: Hashable, Sendable {
     /// The time of the next clock event, if any.
     var wakeAt: Instant? {
         switch self.phase {
-        case .guarding, .preparing, .probing, .telling, .over: nil
+        case .guarding, .preparing, .probing, .notifying, .over: nil
         case .watching(let watch): watch.value.wakeAt
         case .commanding(let command): command.wakeAt
         case .asking(let gate): gate.gate.deadline
@@ -237,7 +238,7 @@ struct StepMachine: Hashable, Sendable {
         case .looping(let loop): loop.value.visit(body)
         case .branching(let parallel): parallel.value.visit(body)
         case .calling(let call): call.value.visit(body)
-        case .guarding, .preparing, .probing, .watching, .commanding, .asking, .telling, .pausing, .over: break
+        case .guarding, .preparing, .probing, .watching, .commanding, .asking, .notifying, .pausing, .over: break
         }
     }
 

@@ -173,7 +173,7 @@ extension SequenceMachine {
                 return
             }
             // The step's own undo replaces the undos of its nested steps.
-            context.forgetUndoable(under: "\(step.key)/")
+            context.removeUndoEntries(under: "\(step.key)/")
             context.undoable.append(UndoEntry(of: step.key, region, in: context))
             return
         }
@@ -183,7 +183,7 @@ extension SequenceMachine {
         for (index, value) in done.results.enumerated() {
             guard case .record(let result) = value else { continue }
             let target = result["target"].flatMap { NodeValue.name(in: $0) }
-            if result["succeeded"] == .bool(true) || done.unproven.contains(index) {
+            if result["succeeded"] == .bool(true) || done.unverified.contains(index) {
                 hasHappened = true
                 targets += target.map { [$0] } ?? []
             } else if result["outcome"] == .string(Outcome.inDoubt.rawValue) {
@@ -209,7 +209,7 @@ extension SequenceMachine {
 
 extension RunContext {
     /// Removes the undo entries of the steps whose keys have this prefix.
-    mutating func forgetUndoable(under prefix: @autoclosure () -> String) {
+    mutating func removeUndoEntries(under prefix: @autoclosure () -> String) {
         if !self.undoable.isEmpty {
             self.undoable.removeAll { [prefix = prefix()] in $0.key.text.hasPrefix(prefix) }
         }
@@ -236,7 +236,7 @@ extension UndoEntry {
         }
         fingerprint.mix(UInt64(self.targets.count) << 2 | (self.doubts.isEmpty ? 2 : 0) | (self.hasHappened ? 1 : 0))
         for scope in self.scopes {
-            scope.mix(into: &fingerprint, live: view.liveAtTheEnd)
+            scope.mix(into: &fingerprint, live: view.liveInCleanup)
         }
     }
 }

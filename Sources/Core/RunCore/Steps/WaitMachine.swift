@@ -33,7 +33,7 @@ struct WaitMachine: Hashable, Sendable {
         self.until = until
     }
 
-    mutating func look(_ context: inout RunContext) {
+    mutating func sendProbes(_ context: inout RunContext) {
         let request = context.nextRequest()
         self.phase = .looking(request)
         context.ask(for: .probe(request, self.order))
@@ -66,7 +66,7 @@ struct WaitMachine: Hashable, Sendable {
                 return nil
             }
             guard context.observe(reports, answering: request) else {
-                self.look(&context)
+                self.sendProbes(&context)
                 return nil
             }
             return self.judge(action, step, &context)
@@ -77,15 +77,15 @@ struct WaitMachine: Hashable, Sendable {
             guard context.now < self.until else {
                 return self.giveUp(action, step, context)
             }
-            self.look(&context)
+            self.sendProbes(&context)
             return nil
         }
     }
 
     mutating func resume(_ context: inout RunContext) {
         switch self.phase {
-        case .looking: self.look(&context)
-        case .observing: self.look(&context)
+        case .looking: self.sendProbes(&context)
+        case .observing: self.sendProbes(&context)
         case .resting: break
         }
     }
@@ -193,7 +193,7 @@ extension WaitMachine {
     }
 
     /// The time at which the wait times out, while it is between two probes.
-    var givesUpAt: Instant? {
+    var verifyDeadline: Instant? {
         if case .resting = self.phase { self.until } else { nil }
     }
 }

@@ -109,8 +109,8 @@ package struct Node: Hashable, Sendable, Codable {
     /// The ports by name, such as `client`, `broker` and `admin`.
     package var ports: [String: Int]
     package var labels: [String: String]
-    package var dataFolder: String?
-    package var logFolder: String?
+    package var dataDir: String?
+    package var logDir: String?
     package var ssh: SSHAccess?
     package var services: [Service]
     /// The probe of the node's first monitor.
@@ -145,8 +145,8 @@ package struct Node: Hashable, Sendable, Codable {
         case isVoter = "isVoter"
         case ports = "ports"
         case labels = "labels"
-        case dataFolder = "dataFolder"
-        case logFolder = "logFolder"
+        case dataDir = "dataFolder"
+        case logDir = "logFolder"
         case ssh = "ssh"
         case services = "services"
         case monitor = "monitor"

@@ -47,7 +47,7 @@ package struct PlanClusterName: Hashable, Sendable, Codable {
 extension Inventory {
     /// Returns the inventory with a placeholder for each cluster that the plan names, for simulations without a
     /// configuration.
-    package func pretendingClusters(of plan: Plan) -> Inventory {
+    package func withPlaceholderClusters(of plan: Plan) -> Inventory {
         guard let names = plan.clusters, self.clusters == nil else {
             return self
         }

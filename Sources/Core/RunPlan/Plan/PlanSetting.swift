@@ -53,19 +53,20 @@ extension Plan {
         guard !given.isEmpty else {
             return []
         }
-        var misfits = Self.settle(&self.settings, given, in: self.runbook)
+        var mismatches = Self.settle(&self.settings, given, in: self.runbook)
         for region in self.regions.indices {
             for state in self.regions[region].states.indices {
                 guard case .call(var action) = self.regions[region].states[state].action, action.settings != nil else {
                     continue
                 }
-                for misfit in Self.settle(&action.settings, given, in: action.runbook) where !misfits.contains(misfit) {
-                    misfits.append(misfit)
+                for mismatch in Self.settle(&action.settings, given, in: action.runbook)
+                where !mismatches.contains(mismatch) {
+                    mismatches.append(mismatch)
                 }
                 self.regions[region].states[state].action = .call(action)
             }
         }
-        return misfits
+        return mismatches
     }
 
     /// Copies the compatible settings of another plan.
@@ -82,7 +83,7 @@ extension Plan {
         _ given: [String: String],
         in runbook: String
     ) -> [InvalidSetting] {
-        var misfits: [InvalidSetting] = []
+        var mismatches: [InvalidSetting] = []
         for index in (settings ?? []).indices {
             guard let setting = settings?[index], let text = given[setting.name] else {
                 continue
@@ -90,9 +91,9 @@ extension Plan {
             if let value = ParameterText.fact(text, of: setting.kind) {
                 settings?[index].value = value
             } else {
-                misfits.append(InvalidSetting(runbook: runbook, setting: setting, text: text))
+                mismatches.append(InvalidSetting(runbook: runbook, setting: setting, text: text))
             }
         }
-        return misfits
+        return mismatches
     }
 }

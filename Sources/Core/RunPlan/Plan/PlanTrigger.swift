@@ -39,11 +39,11 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
 
 extension Plan {
     /// The first parameter that would have no value in a triggered run.
-    package var parameterWithoutGiver: PlanParameter? {
-        self.parameters.first { $0.kind == .secret || $0.defaultValue == nil && !self.everyTriggerGives($0.name) }
+    package var firstUnsuppliedParameter: PlanParameter? {
+        self.parameters.first { $0.kind == .secret || $0.defaultValue == nil && !self.everyTriggerSupplies($0.name) }
     }
 
-    package func everyTriggerGives(_ parameter: String) -> Bool {
+    package func everyTriggerSupplies(_ parameter: String) -> Bool {
         self.triggers.allSatisfy { ($0.parameters ?? []).contains { $0.name == parameter } }
             && (self.alerts ?? []).allSatisfy { $0.parameters.contains { $0.name == parameter } }
     }

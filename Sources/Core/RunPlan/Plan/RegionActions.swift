@@ -187,7 +187,7 @@ extension Plan {
     }
 
     /// Whether the predicate is true for the state or for any nested state.
-    package func holds(in state: PlanState, _ isSo: (PlanState) -> Bool) -> Bool {
-        isSo(state) || state.action.regions.contains { self[$0].states.contains { self.holds(in: $0, isSo) } }
+    package func holds(in state: PlanState, _ predicate: (PlanState) -> Bool) -> Bool {
+        predicate(state) || state.action.regions.contains { self[$0].states.contains { self.holds(in: $0, predicate) } }
     }
 }

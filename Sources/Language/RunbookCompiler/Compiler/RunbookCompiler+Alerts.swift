@@ -29,7 +29,7 @@ extension RunbookCompiler {
             alert.catchUp = syntax.catchUp?.value == .once ? .once : .skip
         }
         alert.times = (syntax.times?.value).map { PlanTimes(count: $0.count, window: $0.window) }
-        alert.unless = syntax.unless.flatMap { self.callOff($0) }
+        alert.unless = syntax.unless.flatMap { self.inhibitor($0) }
         alert.cooldown = syntax.cooldown?.value
         alert.limit = syntax.limit?.value.count
         alert.limitWindow = syntax.limit?.value.window
@@ -43,7 +43,7 @@ extension RunbookCompiler {
         }
     }
 
-    mutating func callOff(_ syntax: InhibitorSyntax) -> PlanInhibitor? {
+    mutating func inhibitor(_ syntax: InhibitorSyntax) -> PlanInhibitor? {
         switch syntax.sign {
         case .condition(let condition):
             self.expression(condition, expecting: .bool, in: self.environment.selectionsOnly)

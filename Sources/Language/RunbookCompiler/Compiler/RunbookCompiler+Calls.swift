@@ -169,9 +169,9 @@ extension Diagnostic {
         _ message: String,
         at span: SourceSpan,
         help: String?,
-        slip: Typo? = nil
+        typo: Typo? = nil
     ) -> Self {
-        Self(code: Code(code), severity: .error, message: message, span: span, help: help, slip: slip)
+        Self(code: Code(code), severity: .error, message: message, span: span, help: help, typo: typo)
     }
 
     static func unknownRunbook(_ name: String, at span: SourceSpan, path: String) -> Self {
@@ -208,7 +208,7 @@ extension Diagnostic {
             "runbook '\(runbook)' has no parameter '\(name)'",
             at: span,
             help: all,
-            slip: DidYouMean.slip(for: name, among: known)
+            typo: DidYouMean.typo(for: name, among: known)
         )
     }
 

@@ -21,24 +21,24 @@ extension RunbookCompiler {
             self.checkUnknowns(states, steps, graph)
         }
         if graph.jumpsBack {
-            self.boundLoops(&states, steps, graph, except: Self.twins(among: steps))
+            self.boundLoops(&states, steps, graph, except: Self.duplicateNames(among: steps))
         }
     }
 
     private mutating func reportUnreachable(_ steps: [StepSyntax], _ graph: StateGraph, _ reached: StateSet) {
         // The flow is unknown if a step could not be parsed or jumps to an unknown step.
-        guard !self.hasLostJump, !steps.contains(where: \.mayLeadAnywhere) else {
+        guard !self.hasUnknownJumpTarget, !steps.contains(where: \.mayLeadAnywhere) else {
             return
         }
-        let strange = Set(steps.lazy.flatMap(\.strangeWords))
+        let strange = Set(steps.lazy.flatMap(\.unknownKeyValues))
         guard strange.isEmpty || !steps.contains(where: { strange.contains($0.name.value) }) else {
             return
         }
-        let twins = Self.twins(among: steps)
+        let duplicateNames = Self.duplicateNames(among: steps)
         for index in steps.indices.dropFirst() where !reached.contains(index) {
             // Report only the first of consecutive unreachable steps, because it causes the others.
             let isFirst = reached.contains(index - 1) || !graph.leads(from: index - 1, to: index)
-            if isFirst, !steps[index].name.value.isEmpty, !twins.contains(steps[index].name.value) {
+            if isFirst, !steps[index].name.value.isEmpty, !duplicateNames.contains(steps[index].name.value) {
                 self.report(.unreachableStep(steps[index].name.value, at: steps[index].name.span))
             }
         }
@@ -47,7 +47,7 @@ extension RunbookCompiler {
     /// Returns the duplicate step names, which have already been reported.
     ///
     /// A jump to one of them is ambiguous.
-    private static func twins(among steps: [StepSyntax]) -> Set<String> {
+    private static func duplicateNames(among steps: [StepSyntax]) -> Set<String> {
         var seen: Set<String> = []
         return Set(steps.lazy.map(\.name.value).filter { !seen.insert($0).inserted })
     }
@@ -57,7 +57,7 @@ extension RunbookCompiler {
         _ states: inout [PlanState],
         _ steps: [StepSyntax],
         _ graph: StateGraph,
-        except twins: Set<String>
+        except duplicateNames: Set<String>
     ) {
         let isBounded = steps.map { $0.maxVisits != nil || self.isUnreadable("max_visits", in: $0) }
         let unbounded = graph.cycles { isBounded[$0] }
@@ -65,7 +65,7 @@ extension RunbookCompiler {
         for index in states.indices where !isBounded[index] {
             for target in (0..<graph.destinationCount(index)).map({ graph.destination(index, $0) })
             where target <= index && !isBounded[target] {
-                guard unbounded[target] == unbounded[index], !twins.contains(steps[target].name.value),
+                guard unbounded[target] == unbounded[index], !duplicateNames.contains(steps[target].name.value),
                     reported.insert(target).inserted
                 else {
                     continue
@@ -111,7 +111,7 @@ extension RunbookCompiler {
 
     private func acts(_ state: PlanState) -> Bool {
         switch state.action {
-        case .run, .request: state.action.effect?.changesTheWorld ?? false
+        case .run, .request: state.action.effect?.isMutating ?? false
         case .forEach, .parallel, .call:
             state.action.regions.contains { region in
                 self.regions[region.index].states.contains { self.acts($0) }
@@ -239,13 +239,13 @@ extension Plan {
         }
         switch state.action {
         case .approve: return true
-        case .call(let action): return !self.canEndUnasked(action.regions.main)
+        case .call(let action): return !self.canSucceedWithoutGate(action.regions.main)
         default: return false
         }
     }
 
     /// Whether a step list can succeed without passing a gate.
-    private func canEndUnasked(_ region: RegionID) -> Bool {
+    private func canSucceedWithoutGate(_ region: RegionID) -> Bool {
         let states = self[region].states
         guard !states.isEmpty else {
             return true

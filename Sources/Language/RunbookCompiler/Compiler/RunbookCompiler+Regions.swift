@@ -65,8 +65,8 @@ extension RunbookCompiler {
         states.reserveCapacity(steps.count)
         var graph = StateGraph(capacity: steps.count)
         var list = RuleRegion(steps: steps)
-        let hadLostJump = self.hasLostJump
-        self.hasLostJump = false
+        let hadLostJump = self.hasUnknownJumpTarget
+        self.hasUnknownJumpTarget = false
         for index in steps.indices {
             scope.current = index
             let state = self.state(steps[index], &scope)
@@ -77,7 +77,7 @@ extension RunbookCompiler {
         self.checkFlow(&states, steps, graph)
         (list.states, list.graph) = (states, graph)
         self.lists[id] = list
-        self.hasLostJump = hadLostJump
+        self.hasUnknownJumpTarget = hadLostJump
         self.regions[id.index].states = states
         return id
     }
@@ -167,7 +167,7 @@ extension RunbookCompiler {
         }
         // Searching for suggestions a thousand times would make a broken file slow to check.
         guard self.diagnostics.count < Self.diagnosticLimit else {
-            self.hasLostJump = true
+            self.hasUnknownJumpTarget = true
             return scope.following
         }
         let indices = scope.indices.byName
@@ -187,7 +187,7 @@ extension RunbookCompiler {
                 .unknownStep(step.value, at: step.span, known: shown, elsewhere: isElsewhere ? scope.role : nil)
             )
         }
-        self.hasLostJump = self.hasLostJump || near == nil
+        self.hasUnknownJumpTarget = self.hasUnknownJumpTarget || near == nil
         // Treat the probable destination as reached, so that one typo gives one message.
         return near.flatMap { $0 > scope.current ? .state($0) : nil } ?? scope.following
     }

@@ -61,7 +61,7 @@ extension RunbookCompiler {
     private mutating func repeating(_ syntax: RequestSyntax, _ effect: EffectClass) -> RepeatPolicy {
         let hasKey = syntax.idempotencyKey?.value ?? false
         guard let written = syntax.repeating else {
-            return hasKey ? .guarded : effect.changesTheWorld ? .never : .safe
+            return hasKey ? .guarded : effect.isMutating ? .never : .safe
         }
         if written.value == .guarded {
             self.report(.guardedRequest(at: written.span))
@@ -78,7 +78,7 @@ extension RunbookCompiler {
         }
         let reads = Self.methods[syntax.method?.value ?? "GET"] ?? false
         let effect = syntax.effect?.value ?? (reads ? .reads : .changes)
-        return !effect.changesTheWorld || syntax.idempotencyKey?.value ?? false
+        return !effect.isMutating || syntax.idempotencyKey?.value ?? false
     }
 
     private mutating func checkHeaderName(_ name: Spanned<String>) {

@@ -94,7 +94,7 @@ extension RunbookCompiler {
         if !problems.isEmpty {
             // Both parts have been checked separately, so only their combination is wrong.
             if type != .error {
-                self.report(.orderByWhatHasNone(type, at: order.span))
+                self.report(.unorderableSortKey(type, at: order.span))
             }
             return nil
         }
@@ -304,7 +304,7 @@ extension RunbookCompiler {
             self.report(.missingTimeout(of: "approve", at: syntax.span))
         }
         if let list = syntax.emptyChannels {
-            self.report(.toldToNobody("approve", at: list))
+            self.report(.emptyChannelList("approve", at: list))
         }
         guard let onTimeout = self.silence(syntax), let message else {
             return nil
@@ -336,7 +336,7 @@ extension RunbookCompiler {
 
     private mutating func notify(_ syntax: NotifySyntax, _ scope: RegionScope) -> PlanAction? {
         if let list = syntax.emptyChannels {
-            self.report(.toldToNobody("notify", at: list))
+            self.report(.emptyChannelList("notify", at: list))
         }
         guard let message = syntax.message.flatMap({ self.template($0, in: scope.types) }) else {
             return nil

@@ -35,7 +35,7 @@ package struct RunbookCompiler {
     /// Whether the value being compiled is sent and never shown.
     var isSending = false
     /// Whether the current step list has a jump to an unknown step, which has been reported.
-    var hasLostJump = false
+    var hasUnknownJumpTarget = false
     /// Whether any step may lose data, so that the gates must be checked.
     var mayEndangerData = false
     /// The runbook's own step lists, for the lint rules.
@@ -146,13 +146,13 @@ package struct RunbookCompiler {
             if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasErrors, !self.earlier.hasErrors {
                 self.checkParametersAreGiven(plan)
             }
-            self.advise(on: plan)
+            self.lint(on: plan)
         }
         return (plan, regions)
     }
 
     /// Runs the lint rules on the steps that have no diagnostic yet.
-    private mutating func advise(on plan: Plan) {
+    private mutating func lint(on plan: Plan) {
         // An unknown or duplicate key does not change the steps.
         let errors = (self.earlier + self.diagnostics).filter {
             $0.severity == .error && ![13, 102].contains($0.code.number)
@@ -178,10 +178,10 @@ package struct RunbookCompiler {
 
     /// Checks that every parameter has a value in a triggered run, where no operator can supply one.
     private mutating func checkParametersAreGiven(_ plan: Plan) {
-        if let lacking = plan.parameterWithoutGiver,
+        if let lacking = plan.firstUnsuppliedParameter,
             let name = self.syntax.parameters.first(where: { $0.name.value == lacking.name })?.name
         {
-            self.report(.nobodyGives(name.value, isSecret: lacking.kind == .secret, at: name.span))
+            self.report(.unsuppliedParameter(name.value, isSecret: lacking.kind == .secret, at: name.span))
         }
     }
 
@@ -270,7 +270,7 @@ package struct RunbookCompiler {
         var trigger = PlanTrigger(condition: condition, holdsFor: syntax.holdsFor?.value ?? .zero)
         trigger.parameters = parameters.isEmpty ? nil : parameters
         trigger.times = (syntax.times?.value).map { PlanTimes(count: $0.count, window: $0.window) }
-        trigger.unless = syntax.unless.flatMap { self.callOff($0) }
+        trigger.unless = syntax.unless.flatMap { self.inhibitor($0) }
         trigger.cooldown = syntax.cooldown?.value
         trigger.limit = syntax.limit?.value.count
         trigger.limitWindow = syntax.limit?.value.window
@@ -352,7 +352,7 @@ package struct RunbookCompiler {
         let before = self.diagnostics.count
         let (found, problems) = cel.check(in: scope.environment(for: cel), expecting: type)
         self.checkSecrets(cel, problems) { syntax.span(of: $0) }
-        for problem in problems where !Self.isEcho(problem, among: problems) {
+        for problem in problems where !Self.isFollowUpError(problem, among: problems) {
             let diagnostic = Diagnostic.badExpression(problem, at: syntax.span(of: problem.range))
             self.report(syntax.isQuotedWord(problem) ? diagnostic.meaningText(syntax.text) : diagnostic)
         }
@@ -371,7 +371,7 @@ package struct RunbookCompiler {
     private static let checkedLimit = 4_096
 
     /// Whether an unknown name is a follow-up error of an unknown function, which may have been meant to bind it.
-    private static func isEcho(_ problem: CELProblem, among problems: [CELProblem]) -> Bool {
+    private static func isFollowUpError(_ problem: CELProblem, among problems: [CELProblem]) -> Bool {
         problem.kind == .unknownName
             && problems.contains { other in
                 other.kind == .unknownFunction && other.range.upperBound <= problem.range.lowerBound

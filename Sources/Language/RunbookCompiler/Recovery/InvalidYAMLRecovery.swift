@@ -12,7 +12,7 @@ import RunbookYAML
 struct InvalidYAMLRecovery {
     /// Limits on the file size and the number of YAML errors to recover from, because each needs another parse.
     private static let longest = 256 << 10
-    private static let mostReadings = 4
+    private static let maxParses = 4
 
     private(set) var diagnostics: [Diagnostic] = []
     /// The syntax that was parsed around the errors.
@@ -27,14 +27,14 @@ struct InvalidYAMLRecovery {
             return nil
         }
         var bytes = document.file.utf8
-        var trouble = document.diagnostics.first { $0.severity == .error }
+        var syntaxError = document.diagnostics.first { $0.severity == .error }
         // Recovery cannot help a file that exceeds a limit, or an unresolved merge conflict, which duplicates most
         // content.
-        guard ![8, 9, 34].contains(trouble?.code.number) else {
+        guard ![8, 9, 34].contains(syntaxError?.code.number) else {
             return nil
         }
-        for _ in 0..<Self.mostReadings {
-            guard let place = trouble?.span, !place.isWholeFile, self.takeOut(place, from: document.file, &bytes),
+        for _ in 0..<Self.maxParses {
+            guard let place = syntaxError?.span, !place.isWholeFile, self.blankOut(place, from: document.file, &bytes),
                 let file = SourceFile(path: document.file.path, utf8: bytes)
             else {
                 return nil
@@ -55,7 +55,7 @@ struct InvalidYAMLRecovery {
             guard next.map({ ![22, 28].contains($0.code.number) }) ?? false else {
                 return nil
             }
-            trouble = next
+            syntaxError = next
             self.add(rest.diagnostics)
         }
     }
@@ -66,7 +66,7 @@ struct InvalidYAMLRecovery {
     }
 
     /// Replaces the step or section around an error with spaces, so that all other positions stay the same.
-    private mutating func takeOut(_ place: SourceSpan, from file: SourceFile, _ bytes: inout [UInt8]) -> Bool {
+    private mutating func blankOut(_ place: SourceSpan, from file: SourceFile, _ bytes: inout [UInt8]) -> Bool {
         let items = (1...file.lineCount).compactMap { Self.itemIndentation(file.utf8[file.utf8Range(ofLine: $0)]) }
             .min()
         func beginsPart(_ line: Int) -> Bool {

@@ -10,24 +10,24 @@ private typealias Code = Diagnostic.Code
 /// Lint rules that compare each command's known effect with its declared one, regardless of context.
 enum CommandRules {
     static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
-        guard act.isFamiliar || act.isMarked else {
+        guard act.isKnownProgram || act.isMarked else {
             return []
         }
-        return self.tooMild(act) + self.killed(act) + self.givesDataAway(act) + self.oldOption(act)
-            + self.fullSpeed(act) + self.areYouOkay(act)
+        return self.understatedEffect(act) + self.killed(act) + self.givesDataAway(act) + self.oldOption(act)
+            + self.unthrottledMove(act) + self.ruokCheck(act)
     }
 
     static func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         var found: [Diagnostic] = []
         for region in regions {
-            found += region.requests.flatMap { self.tooMild($0.syntax) }
-            found += region.probing.flatMap { self.changingProbe($0) + self.areYouOkay($0) }
+            found += region.requests.flatMap { self.understatedEffect($0.syntax) }
+            found += region.probing.flatMap { self.mutatingProbe($0) + self.ruokCheck($0) }
         }
         return found
     }
 
     /// Warns about a declared effect that is milder than the command's, which would bypass the guard rails.
-    private static func tooMild(_ act: RuleRegion.Action) -> [Diagnostic] {
+    private static func understatedEffect(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let declared = act.syntax.effect else {
             return []
         }
@@ -50,7 +50,7 @@ enum CommandRules {
     }
 
     /// Warns about a declared effect that is milder than the request's.
-    private static func tooMild(_ request: RequestSyntax) -> [Diagnostic] {
+    private static func understatedEffect(_ request: RequestSyntax) -> [Diagnostic] {
         guard let declared = request.effect, let needed = self.need(of: request),
             !declared.value.covers(needed.effect)
         else {
@@ -69,13 +69,15 @@ enum CommandRules {
     }
 
     /// The Cruise Control endpoints that move replicas, except in a dry run.
-    private static let movers: Set<Substring> = [
+    private static let replicaMovingEndpoints: Set<Substring> = [
         "rebalance", "add_broker", "remove_broker", "fix_offline_replicas", "topic_configuration", "remove_disks",
     ]
 
     fileprivate static func need(of request: RequestSyntax) -> (name: String, effect: EffectClass)? {
         if let url = request.url?.text.lowercased(), url.holds("dryrun=false"),
-            let name = url.split(whereSeparator: { "/?".contains($0) }).first(where: self.movers.contains)
+            let name = url.split(whereSeparator: { "/?".contains($0) }).first(
+                where: self.replicaMovingEndpoints.contains
+            )
         {
             return ("\(name)?dryrun=false", .movesData)
         }
@@ -120,7 +122,7 @@ enum CommandRules {
     ]
 
     /// Settings that trade data for availability or disable a safeguard.
-    private static let surrenders: [(mark: StaticString, meaning: String)] = [
+    private static let unsafeSettings: [(mark: StaticString, meaning: String)] = [
         ("unclean.leader.election.enable=true", "lets an out-of-sync replica become the leader, which loses records"),
         ("--election-type unclean", "lets an out-of-sync replica become the leader, which loses records"),
         ("--election-type=unclean", "lets an out-of-sync replica become the leader, which loses records"),
@@ -135,15 +137,15 @@ enum CommandRules {
         ("forceSync=no", "acknowledges writes before they are on disk"),
     ]
 
-    static let marks = surrenders.map(\.mark) + [areYouOkayWord]
+    static let marks = unsafeSettings.map(\.mark) + [ruokWord]
 
     private static func givesDataAway(_ act: RuleRegion.Action) -> [Diagnostic] {
-        guard act.isMarked, self.surrenders.contains(where: { act.holds($0.mark) }) else {
+        guard act.isMarked, self.unsafeSettings.contains(where: { act.holds($0.mark) }) else {
             return []
         }
         for command in act.commands where command.program?.hasSuffix("grep") != true {
             let text = command.words.text
-            if let found = self.surrenders.first(where: { text.holds($0.mark) }) {
+            if let found = self.unsafeSettings.first(where: { text.holds($0.mark) }) {
                 return [
                     .advice(
                         Code(404),
@@ -183,7 +185,7 @@ enum CommandRules {
     }
 
     /// Warns about unthrottled reassignments, which starve clients of disk and network.
-    private static func fullSpeed(_ act: RuleRegion.Action) -> [Diagnostic] {
+    private static func unthrottledMove(_ act: RuleRegion.Action) -> [Diagnostic] {
         for command in act.commands {
             guard command.program == "kafka-reassign-partitions" else {
                 continue
@@ -208,12 +210,12 @@ enum CommandRules {
         return []
     }
 
-    private static let areYouOkayWord: StaticString = "ruok"
+    private static let ruokWord: StaticString = "ruok"
 
     /// Warns about `ruok`, which succeeds even if the server is not serving.
-    private static func areYouOkay(_ act: RuleRegion.Action) -> [Diagnostic] {
-        guard act.holds(self.areYouOkayWord),
-            let command = act.commands.first(where: { self.asksWhetherOkay($0.words) })
+    private static func ruokCheck(_ act: RuleRegion.Action) -> [Diagnostic] {
+        guard act.holds(self.ruokWord),
+            let command = act.commands.first(where: { self.sendsRuok($0.words) })
         else {
             return []
         }
@@ -221,20 +223,20 @@ enum CommandRules {
     }
 
     /// Warns about `ruok` in a probe, unless the step's command was already reported.
-    private static func areYouOkay(_ step: StepSyntax) -> [Diagnostic] {
-        if case .run(let run) = step.verb, run.commands.contains(where: { self.asksWhetherOkay($0.words) }) {
+    private static func ruokCheck(_ step: StepSyntax) -> [Diagnostic] {
+        if case .run(let run) = step.verb, run.commands.contains(where: { self.sendsRuok($0.words) }) {
             return []
         }
         let command = step.probedCommands.lazy.flatMap { RunSyntax.commands(in: $0) }.first {
-            self.asksWhetherOkay($0.words)
+            self.sendsRuok($0.words)
         }
-        let page = step.probedPages.first { $0.text.hasSuffix("/ruok") }
+        let page = step.probedURLs.first { $0.text.hasSuffix("/ruok") }
         return (command?.span ?? page?.span).map { [self.onlyRuns(at: $0)] } ?? []
     }
 
     /// Whether the command sends `ruok`, as opposed to searching for the word.
-    private static func asksWhetherOkay(_ words: [ShellWord]) -> Bool {
-        words.text.holds(self.areYouOkayWord) && !["grep", "sed", "awk"].contains(words.first?.text)
+    private static func sendsRuok(_ words: [ShellWord]) -> Bool {
+        words.text.holds(self.ruokWord) && !["grep", "sed", "awk"].contains(words.first?.text)
     }
 
     private static func onlyRuns(at span: SourceSpan) -> Diagnostic {
@@ -249,7 +251,7 @@ enum CommandRules {
     /// Warns about a probe that makes changes.
     ///
     /// Probes also run in dry runs on real hosts, and whenever an expression needs them.
-    private static func changingProbe(_ step: StepSyntax) -> [Diagnostic] {
+    private static func mutatingProbe(_ step: StepSyntax) -> [Diagnostic] {
         for words in step.probedCommands {
             let commands = RunSyntax.commands(in: words).lazy.flatMap { words, span in
                 let command = RuleRegion.Command(words: words, span: span)
@@ -310,7 +312,7 @@ extension StepSyntax {
     }
 
     /// The URLs and paths of its HTTP probes.
-    var probedPages: [TemplateSyntax] {
+    var probedURLs: [TemplateSyntax] {
         self.probes.compactMap { if case .http(let url, _, let path, _) = $0 { url ?? path } else { nil } }
     }
 

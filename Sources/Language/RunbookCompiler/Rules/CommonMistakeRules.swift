@@ -18,7 +18,7 @@ enum CommonMistakeRules {
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         regions.flatMap { self.withoutEvidence($0, regions, rules) } + self.leftBehind(regions, rules)
             + self.massFailure(regions, rules)
-            + self.idleUndo(regions, rules)
+            + self.unreachableUndo(regions, rules)
     }
 
     // MARK: Symptoms
@@ -60,7 +60,7 @@ enum CommonMistakeRules {
         _ regions: [RuleRegion],
         _ rules: LintRules
     ) -> [Diagnostic] {
-        guard rules.startsByItself, region.effects.contains(.restarts) else {
+        guard rules.isTriggered, region.effects.contains(.restarts) else {
             return []
         }
         let restarts = region.acts.filter { act in
@@ -134,7 +134,7 @@ enum CommonMistakeRules {
     }
 
     /// Warns about an `undo` that can never run.
-    private static func idleUndo(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
+    private static func unreachableUndo(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         if rules.plan.undoesOnFailure == true, let place = rules.syntax.onFailure?.undoKey,
             !rules.plan.regions.contains(where: { $0.states.contains { $0.undo != nil } })
         {
@@ -182,7 +182,7 @@ enum CommonMistakeRules {
 
     /// Warns about acting automatically on a mass failure, which may be a problem with our own connectivity.
     private static func massFailure(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        guard rules.plan.isForMassFailure, rules.plan.autonomy == .automatic, rules.startsByItself,
+        guard rules.plan.isForMassFailure, rules.plan.autonomy == .automatic, rules.isTriggered,
             let autonomy = rules.syntax.autonomy, let main = regions.first
         else {
             return []
@@ -190,7 +190,7 @@ enum CommonMistakeRules {
         // After a gate, an operator has checked.
         let gates = Set(main.gates)
         let unasked = main.reachable { gates.contains($0) }
-        guard main.acts.contains(where: { $0.effect.changesTheWorld && unasked.contains($0.index) }) else {
+        guard main.acts.contains(where: { $0.effect.isMutating && unasked.contains($0.index) }) else {
             return []
         }
         return [

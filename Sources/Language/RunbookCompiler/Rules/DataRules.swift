@@ -20,7 +20,7 @@ enum DataRules {
             regions.compactMap { region in region.loop.map { (ObjectIdentifier($0.step), region) } }
         ) { first, _ in first }
         return regions.flatMap { region in
-            self.unsavedWipes(region, allCopies, rules) + self.staleGuards(region, loops)
+            self.wipesWithoutBackup(region, allCopies, rules) + self.staleGuards(region, loops)
                 + self.promotions(region, rules)
                 + self.unprovedFences(region)
         }
@@ -28,7 +28,7 @@ enum DataRules {
 
     // MARK: Copies
 
-    private static func unsavedWipes(
+    private static func wipesWithoutBackup(
         _ region: RuleRegion,
         _ allCopies: [RuleRegion.Action],
         _ rules: LintRules
@@ -143,7 +143,7 @@ enum DataRules {
             return []
         }
         let carried = self.carriedResults(region)
-        let acts = region.acts.lazy.filter { $0.effect.isGrave && $0.step.require == nil }.map { act in
+        let acts = region.acts.lazy.filter { $0.effect.isIrreversible && $0.step.require == nil }.map { act in
             Guarded(index: act.index, step: act.step, guards: act.guards)
         }
         let others =
@@ -154,12 +154,12 @@ enum DataRules {
         guard !guarded.isEmpty else {
             return []
         }
-        let looks = region.steps.indices.filter { region.steps[$0].looks }
+        let probing = region.steps.indices.filter { region.steps[$0].probing }
         var found: [Diagnostic] = []
         for index in region.gates.prefix(Self.gateLimit) {
-            let unseen = region.reachable(after: index) { region.steps[$0].looks }
+            let unseen = region.reachable(after: index) { region.steps[$0].probing }
             let later = region.reachable(after: index) { _ in false }
-            let names = Set(looks.lazy.filter { !later.contains($0) }.map { region.steps[$0].name.value })
+            let names = Set(probing.lazy.filter { !later.contains($0) }.map { region.steps[$0].name.value })
             for act in guarded where unseen.contains(act.index) {
                 guard let read = act.guards.lazy.compactMap({ $0.stepResults(of: names, carried) }).first else {
                     continue
@@ -200,8 +200,9 @@ enum DataRules {
         init?(loop index: Int, in region: RuleRegion, _ loops: [ObjectIdentifier: RuleRegion]) {
             let step = region.steps[index]
             guard case .forEach(let loop) = step.verb, let inner = loops[ObjectIdentifier(step)],
-                let act = inner.acts.first(where: { $0.effect.isGrave }), act.step.require == nil, act.step.when == nil,
-                !inner.steps[..<act.index].contains(where: \.looks)
+                let act = inner.acts.first(where: { $0.effect.isIrreversible }), act.step.require == nil,
+                act.step.when == nil,
+                !inner.steps[..<act.index].contains(where: \.probing)
             else {
                 return nil
             }
@@ -219,7 +220,7 @@ enum DataRules {
                 return nil
             }
             let guards = zip(syntax.branches, action.branches).compactMap { branch, meant -> ExpressionSyntax? in
-                guard case .state(let next) = meant.next, region.states[next].action.effect?.isGrave ?? false,
+                guard case .state(let next) = meant.next, region.states[next].action.effect?.isIrreversible ?? false,
                     region.steps[next].require == nil
                 else {
                     return nil
@@ -287,7 +288,7 @@ enum DataRules {
             guard act.effect == .fences, act.step.verify == nil else {
                 return nil
             }
-            if case .state(let next) = region.states[act.index].routes.succeeded, region.steps[next].looks {
+            if case .state(let next) = region.states[act.index].routes.succeeded, region.steps[next].probing {
                 return nil
             }
             return .advice(
@@ -302,7 +303,7 @@ enum DataRules {
 
 extension EffectClass {
     /// Whether the effect is irreversible.
-    fileprivate var isGrave: Bool {
+    fileprivate var isIrreversible: Bool {
         switch self {
         case .stops, .restarts, .wipes, .movesData, .promotes, .fences: true
         case .reads, .starts, .changes: false
@@ -311,7 +312,7 @@ extension EffectClass {
 }
 
 extension StepSyntax {
-    fileprivate var looks: Bool {
+    fileprivate var probing: Bool {
         switch self.verb {
         case .probe, .wait: true
         default: false

@@ -26,16 +26,16 @@ struct EvidenceRules {
 
     func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         regions.flatMap { region in
-            self.probesForNobody(region) + self.readTooEarly(region)
-                + region.waits.flatMap { self.portAlone(region.steps[$0]) }
+            self.unusedProbes(region) + self.readTooEarly(region)
+                + region.waits.flatMap { self.portOnlyWait(region.steps[$0]) }
         }
     }
 
     /// Warns about a probe before an action whose result is never read.
     ///
     /// A probe succeeds whatever it sees, so it guards nothing by itself.
-    private func probesForNobody(_ region: RuleRegion) -> [Diagnostic] {
-        guard let lastAct = region.acts.last(where: { $0.effect.changesTheWorld })?.index else {
+    private func unusedProbes(_ region: RuleRegion) -> [Diagnostic] {
+        guard let lastAct = region.acts.last(where: { $0.effect.isMutating })?.index else {
             return []
         }
         return region.probes.compactMap { index in
@@ -76,7 +76,7 @@ struct EvidenceRules {
     }
 
     /// Warns about waiting only for a ZooKeeper member's port, which says nothing about its quorum.
-    private func portAlone(_ step: StepSyntax) -> [Diagnostic] {
+    private func portOnlyWait(_ step: StepSyntax) -> [Diagnostic] {
         guard case .wait(let wait) = step.verb, case .tcp? = wait.probe,
             let names = wait.targets?.nodes?.cel?.freeNames, names.contains(where: { self.ensembles.contains($0) }),
             let until = wait.until, until.cel?.text.contains("!") == false

@@ -19,7 +19,7 @@ struct KnownCommand: Hashable, Sendable {
     /// Whether the program may have a known effect.
     ///
     /// This quickly rules out most commands.
-    static func isFamiliar(_ program: String) -> Bool {
+    static func isKnownProgram(_ program: String) -> Bool {
         self.programs.contains(program) || program.hasPrefix("mkfs.")
     }
 
@@ -46,7 +46,7 @@ struct KnownCommand: Hashable, Sendable {
     }
 
     /// All programs that ``effect(of:_:)`` or a rule knows.
-    private static let programs = carriers.union([
+    private static let programs = commandWrappers.union([
         "systemctl", "rc-service", "initctl", "supervisorctl", "service", "invoke-rc.d", "zkServer", "zookeeper-server",
         "kafka", "zookeeper", "kill", "pkill", "killall", "kafka-server-stop", "zookeeper-server-stop",
         "kafka-server-start", "zookeeper-server-start", "reboot", "poweroff", "halt", "shutdown", "docker", "podman",
@@ -57,7 +57,7 @@ struct KnownCommand: Hashable, Sendable {
     ])
 
     /// Programs that execute another command.
-    private static let carriers: Set<String> = ["ssh", "sh", "bash", "dash", "su", "xargs"]
+    private static let commandWrappers: Set<String> = ["ssh", "sh", "bash", "dash", "su", "xargs"]
 
     private static let prefixes: Set<String> = [
         "sudo", "doas", "env", "exec", "nohup", "nice", "ionice", "command", "then", "do", "else", "if", "while",
@@ -133,7 +133,7 @@ struct KnownCommand: Hashable, Sendable {
     }
 
     /// Programs that shut down on SIGQUIT, unlike Java.
-    private static let quitters = ["nginx", "php-fpm", "gunicorn", "unicorn", "postgres", "uwsgi"]
+    private static let programsStoppedByQuit = ["nginx", "php-fpm", "gunicorn", "unicorn", "postgres", "uwsgi"]
 
     /// Returns the effect of a signal, or `nil` if it is harmless.
     private static func effect(ofSignalIn words: [String]) -> EffectClass? {
@@ -141,7 +141,8 @@ struct KnownCommand: Hashable, Sendable {
         // Signal 0 only checks that the process exists.
         case "0": nil
         // Java prints a thread dump and continues.
-        case "3", "QUIT": words.contains { word in self.quitters.contains { word.contains($0) } } ? .stops : nil
+        case "3", "QUIT":
+            words.contains { word in self.programsStoppedByQuit.contains { word.contains($0) } } ? .stops : nil
         case "18", "CONT": .starts
         default: .stops
         }
@@ -181,8 +182,8 @@ struct KnownCommand: Hashable, Sendable {
     }
 
     /// Returns the nested commands that a program passes to a shell, to another host, or to `xargs`.
-    static func handedOn(by program: String, _ arguments: ArraySlice<ShellWord>) -> [[ShellWord]] {
-        guard self.carriers.contains(program) else {
+    static func nestedCommands(by program: String, _ arguments: ArraySlice<ShellWord>) -> [[ShellWord]] {
+        guard self.commandWrappers.contains(program) else {
             return []
         }
         switch program {

@@ -65,7 +65,7 @@ struct LintRules {
     }
 
     /// Whether a condition, alert, webhook or schedule can start it automatically.
-    var startsByItself: Bool {
+    var isTriggered: Bool {
         !self.syntax.triggers.isEmpty || !self.syntax.alerts.isEmpty
     }
 
@@ -88,7 +88,7 @@ struct LintRules {
         found += CommandRules.check(regions) + ArgumentListRules.check(regions) + order.check(regions)
         found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
         found += TimeRules.check(regions, self) + (self.asked.map { ProbeFieldRules.check(regions, $0) } ?? [])
-        found += self.aboutSingleSteps(in: self.undoings)
+        found += self.aboutSingleSteps(in: self.undoRegions)
         // A wipe without a backup needs no second warning that it wipes all copies.
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
@@ -107,7 +107,7 @@ struct LintRules {
             return next == places.endIndex || places[next] >= step.span.end.offset
         }
         let regions = self.regions()
-        let found = self.aboutSingleSteps(in: (regions + self.undoings).map { $0.keeping(isRight) })
+        let found = self.aboutSingleSteps(in: (regions + self.undoRegions).map { $0.keeping(isRight) })
         guard errors.allSatisfy({ $0.code.number == 105 || (303...311).contains($0.code.number) }) else {
             return found
         }
@@ -129,7 +129,7 @@ struct LintRules {
     /// The undo regions.
     ///
     /// Each is checked in isolation, because the text does not show when it runs.
-    private var undoings: [RuleRegion] {
+    private var undoRegions: [RuleRegion] {
         self.plan.regions.filter { $0.role == .undo }.compactMap { self.lists[$0.id] }
     }
 
@@ -177,7 +177,7 @@ struct LintRules {
 
     /// Whether any step is mutating.
     func acts(_ regions: [RuleRegion]) -> Bool {
-        regions.contains { $0.effects.contains(where: \.changesTheWorld) }
+        regions.contains { $0.effects.contains(where: \.isMutating) }
     }
 
     /// Returns the selections of a role.

@@ -13,12 +13,12 @@ import RunbookSource
 /// larger ensembles can suppress the warning. A stop is exempt if its `require` demands more than a bare quorum.
 enum MarginRules {
     /// The maximum number of stops to compare in one step list.
-    private static let mostStops = 20
+    private static let maxStops = 20
 
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let members = Set(RoleTraits.quorumNames.flatMap(rules.selections(ofRole:)))
         return regions.filter { $0.effects.contains(.stops) }.flatMap { region in
-            let stops = region.acts.lazy.compactMap { Stop($0, in: region, members, rules) }.prefix(self.mostStops)
+            let stops = region.acts.lazy.compactMap { Stop($0, in: region, members, rules) }.prefix(self.maxStops)
             return self.tooMany(Array(stops), region)
         }
     }

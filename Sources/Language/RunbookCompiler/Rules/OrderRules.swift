@@ -21,19 +21,19 @@ struct OrderRules {
     }
 
     func check(_ act: RuleRegion.Action) -> [Diagnostic] {
-        self.isJudged(act) ? self.withoutLooking(act) + self.severalAtOnce(act) + self.goesOn(act) : []
+        self.isChecked(act) ? self.uncheckedRestart(act) + self.severalAtOnce(act) + self.goesOn(act) : []
     }
 
     func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         regions.filter { $0.loop != nil }.flatMap { region in
-            Disruption.first(of: region.acts.filter(self.isJudged), region.calls).map { self.loop(region, $0) } ?? []
+            Disruption.first(of: region.acts.filter(self.isChecked), region.calls).map { self.loop(region, $0) } ?? []
         }
     }
 
     /// Whether to check this action.
     ///
     /// A stop of all members already has a warning, and needs none about its batch size.
-    private func isJudged(_ act: RuleRegion.Action) -> Bool {
+    private func isChecked(_ act: RuleRegion.Action) -> Bool {
         act.effect.takesDown && !(act.effect == .stops && self.rules.hasWarned(of: act.step))
     }
 
@@ -74,7 +74,7 @@ struct OrderRules {
     }
 
     /// Warns about restarting a whole selection without checking that each node is back.
-    private func withoutLooking(_ act: RuleRegion.Action) -> [Diagnostic] {
+    private func uncheckedRestart(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.effect == .restarts, act.step.verify == nil, let name = act.syntax.targets?.nodes?.cel?.text,
             self.members.contains(name),
             // A `require` on the same nodes checks before each restart that the previous node is back.
@@ -142,18 +142,20 @@ struct OrderRules {
         else {
             return found
         }
-        return found + self.unguardedTurn(region, after: back)
+        return found + self.uncheckedIteration(region, after: back)
     }
 
     /// Warns if any path from the step that restores the node ends the iteration without checking that it is back.
-    private func unguardedTurn(_ region: RuleRegion, after back: Disruption) -> [Diagnostic] {
+    private func uncheckedIteration(_ region: RuleRegion, after back: Disruption) -> [Diagnostic] {
         var seen = StateSet(count: region.states.count)
         /// Each path carries the failure route that led to it, if any.
-        var ways: [(next: Destination, failure: (step: StepSyntax, route: RouteSyntax)?)] = [(.state(back.index), nil)]
-        while let (next, failure) = ways.popLast() {
+        var alternatives: [(next: Destination, failure: (step: StepSyntax, route: RouteSyntax)?)] = [
+            (.state(back.index), nil)
+        ]
+        while let (next, failure) = alternatives.popLast() {
             switch next {
             case .fail: continue
-            case .end: return [failure.map { .goesOn(after: $0.step, by: $0.route) } ?? .neverLooks(after: back.step)]
+            case .end: return [failure.map { .goesOn(after: $0.step, by: $0.route) } ?? .neverProbes(after: back.step)]
             case .state(let index):
                 guard seen.insert(index) else { continue }
                 let (step, state) = (region.steps[index], region.states[index])
@@ -161,9 +163,11 @@ struct OrderRules {
                 // A refused node was not touched, and a failed probe is left to the step that reads its result.
                 for route in step.routes where route.outcome != .refused && !(isGate && state.action.verb == "probe") {
                     let isBlamed = failure == nil && (isGate || index == back.index)
-                    ways.append((state.routes.destination(of: route.outcome), isBlamed ? (step, route) : failure))
+                    alternatives.append(
+                        (state.routes.destination(of: route.outcome), isBlamed ? (step, route) : failure)
+                    )
                 }
-                ways += isGate ? [] : state.nextOnSuccess.map { ($0, failure) }
+                alternatives += isGate ? [] : state.nextOnSuccess.map { ($0, failure) }
             }
         }
         return []
@@ -178,7 +182,7 @@ extension RuleRegion {
         case .wait(let wait):
             return wait.until?.cel?.freeNames.isEmpty != true && !step.isAboutAnotherNode(than: back.step)
         case .probe: return !step.isAboutAnotherNode(than: back.step)
-        case .call: return self.calls.contains { $0.index == index && $0.looks }
+        case .call: return self.calls.contains { $0.index == index && $0.probing }
         case .approve, .forEach, .parallel: return true
         case .run, .request, .notify, .choose, .set, .pause, .finish, .invalid: return step.verify != nil
         }
@@ -201,7 +205,7 @@ extension StepSyntax {
 }
 
 extension Diagnostic {
-    fileprivate static func neverLooks(after step: StepSyntax) -> Self {
+    fileprivate static func neverProbes(after step: StepSyntax) -> Self {
         .advice(
             Code(414),
             "the loop does not check that the node is back after '\(step.name.value)' before it continues "

@@ -60,10 +60,10 @@ enum ProbeFieldRules {
             default: break
             }
         }
-        var told: Set<String> = []
+        var reported: Set<String> = []
         return self.fields(in: cel.root).compactMap { selection in
             let missing = probes.map { self.question(for: selection.field, thatIsMissingIn: $0) }
-            guard let question = missing.first ?? nil, !missing.contains(nil), told.insert(question).inserted else {
+            guard let question = missing.first ?? nil, !missing.contains(nil), reported.insert(question).inserted else {
                 return nil
             }
             return .advice(

@@ -30,7 +30,7 @@ enum QuorumRules {
     private static func together(_ regions: [RuleRegion], _ members: Set<String>) -> [Diagnostic] {
         var seen: [String: (number: Int, step: StepSyntax)] = [:]
         var found: [Diagnostic] = []
-        var told: Set<String> = []
+        var reported: Set<String> = []
         for region in regions {
             guard let branch = region.branch,
                 let step = region.acts.first(where: { $0.effect.takesDown && $0.isOver(members) })?.step
@@ -43,7 +43,7 @@ enum QuorumRules {
                 seen[name] = (branch.number, step)
                 continue
             }
-            if first.number != branch.number, told.insert(name).inserted {
+            if first.number != branch.number, reported.insert(name).inserted {
                 found.append(
                     .advice(
                         Code(415),

@@ -16,8 +16,8 @@ enum RouteRules {
         regions.flatMap { region in
             let sad = self.reachedByFailureAlone(region)
             return region.junctions.flatMap { index in
-                self.actOnAGuess(region, index) + self.oneEndForBoth(region, index)
-                    + (sad.contains(index) ? self.wrongEnd(region, index) : [])
+                self.actionOnUnknown(region, index) + self.successFallsIntoFailure(region, index)
+                    + (sad.contains(index) ? self.failureEndsAsSuccess(region, index) : [])
                     + self.neverTimesOut(region.steps[index])
             } + self.actsOnAllEachTime(region)
         }
@@ -57,7 +57,7 @@ enum RouteRules {
         }
         return region.acts.compactMap { act in
             let run = act.syntax
-            guard act.effect.changesTheWorld, let targets = run.targets?.nodes, targets.text == list,
+            guard act.effect.isMutating, let targets = run.targets?.nodes, targets.text == list,
                 act.step.when == nil,
                 run.environment.isEmpty, run.input == nil, run.directory == nil, !run.text.holds("${{")
             else {
@@ -73,10 +73,10 @@ enum RouteRules {
     }
 
     /// Warns if an unknown condition leads to an action.
-    private static func actOnAGuess(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
+    private static func actionOnUnknown(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         guard case .choose(let action) = region.states[index].action, case .state(let next)? = action.ifUnknown,
             case .choose(let syntax) = region.steps[index].verb, let effect = region.states[next].action.effect,
-            self.isHarsh(effect),
+            self.isDisruptive(effect),
             region.steps[next].require == nil, region.steps[next].when == nil
         else {
             return []
@@ -98,7 +98,7 @@ enum RouteRules {
     /// Whether the effect can harm a healthy node.
     ///
     /// A start, and usually a change, cannot.
-    private static func isHarsh(_ effect: EffectClass) -> Bool {
+    private static func isDisruptive(_ effect: EffectClass) -> Bool {
         switch effect {
         case .stops, .restarts, .wipes, .movesData, .promotes, .fences: true
         case .reads, .starts, .changes: false
@@ -106,7 +106,7 @@ enum RouteRules {
     }
 
     /// Warns about a failure notification that falls through to a step that reports success.
-    private static func wrongEnd(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
+    private static func failureEndsAsSuccess(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let step = region.steps[index]
         guard case .notify(let message) = step.verb, step.next == nil, step.when == nil,
             case .state(let next) = region.states[index].routes.succeeded, next == index + 1,
@@ -127,7 +127,7 @@ enum RouteRules {
     }
 
     /// Warns about an action whose success falls through to the step that handles its failure.
-    private static func oneEndForBoth(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
+    private static func successFallsIntoFailure(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let step = region.steps[index]
         guard step.next == nil, !step.routes.isEmpty, region.steps.indices.contains(index + 1),
             case .notify(let message) = region.steps[index + 1].verb, message.severity?.value == .critical,

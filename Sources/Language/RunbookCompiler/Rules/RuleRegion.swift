@@ -42,7 +42,7 @@ struct RuleRegion {
         /// Whether the commands may contain a substring that some rule searches for.
         let isMarked: Bool
         /// Whether one of the commands runs a program that some rule knows.
-        let isFamiliar: Bool
+        let isKnownProgram: Bool
 
         init(
             index: Int,
@@ -60,7 +60,7 @@ struct RuleRegion {
             self.effect = effect
             self.commands = commands
             self.isMarked = self.commands.contains { SubstringPrefilter.rules.mayHold($0.words) }
-            self.isFamiliar = self.commands.contains(where: \.isFamiliar)
+            self.isKnownProgram = self.commands.contains(where: \.isKnownProgram)
         }
 
         /// The commands as text, one per line.
@@ -92,7 +92,7 @@ struct RuleRegion {
         /// The program and its arguments.
         let bare: ArraySlice<ShellWord>
         /// Whether a rule may know the program by its name.
-        let isFamiliar: Bool
+        let isKnownProgram: Bool
         let known: KnownCommand?
 
         init(words: [ShellWord], span: SourceSpan) {
@@ -100,9 +100,9 @@ struct RuleRegion {
             self.span = span
             self.bare = KnownCommand.withoutPrefix(words)
             self.program = self.bare.first.map { KnownCommand.program($0.text) }
-            self.isFamiliar = self.program.map(KnownCommand.isFamiliar) ?? false
+            self.isKnownProgram = self.program.map(KnownCommand.isKnownProgram) ?? false
             self.known =
-                if self.isFamiliar, let program = self.program {
+                if self.isKnownProgram, let program = self.program {
                     KnownCommand(program: program, self.bare.dropFirst())
                 } else {
                     nil
@@ -116,10 +116,10 @@ struct RuleRegion {
         var inside: [Command] { self.inside(Self.depthLimit) }
 
         private func inside(_ depth: Int) -> [Command] {
-            guard self.isFamiliar, depth > 0, let program = self.program else {
+            guard self.isKnownProgram, depth > 0, let program = self.program else {
                 return []
             }
-            return KnownCommand.handedOn(by: program, self.bare.dropFirst()).flatMap { words in
+            return KnownCommand.nestedCommands(by: program, self.bare.dropFirst()).flatMap { words in
                 let command = Command(words: words, span: self.span)
                 return [command] + command.inside(depth - 1)
             }
@@ -132,7 +132,7 @@ struct RuleRegion {
         let step: StepSyntax
         let effects: Set<EffectClass>
         /// Whether it contains any probe.
-        let looks: Bool
+        let probing: Bool
         /// Whether it takes down members of a quorum that it selects itself.
         let takesDownMembers: Bool
 
@@ -141,16 +141,16 @@ struct RuleRegion {
             self.step = step
             var open = PlanAction.call(action).regions
             var effects: Set<EffectClass> = []
-            var looks = false
+            var probing = false
             var members = Set(action.selections.filter(\.isOfQuorum).map(\.name))
             var takenDown: Set<String> = []
             while let region = open.popLast() {
                 for state in regions[region.index].states {
                     open += state.regions
                     switch state.action {
-                    case .probe, .wait: looks = true
+                    case .probe, .wait: probing = true
                     case .run(let action):
-                        looks = looks || action.verify != nil
+                        probing = probing || action.verify != nil
                         if action.effect.takesDown {
                             takenDown.formUnion(action.targets?.nodes.cel.freeNames ?? [])
                         }
@@ -164,7 +164,7 @@ struct RuleRegion {
                 }
             }
             self.effects = effects
-            self.looks = looks
+            self.probing = probing
             self.takesDownMembers = !members.isDisjoint(with: takenDown)
         }
     }
@@ -193,7 +193,7 @@ struct RuleRegion {
     private(set) var probes: [Int] = []
     private(set) var junctions: [Int] = []
     /// The steps with a deadline, and those with an undo.
-    private(set) var hurried: [StepSyntax] = []
+    private(set) var stepsWithDeadline: [StepSyntax] = []
     private(set) var undoable: [StepSyntax] = []
     /// The steps with a condition that reads a step that does not precede them.
     private(set) var readingAhead: [Int] = []
@@ -231,7 +231,7 @@ struct RuleRegion {
         case .set, .pause, .finish, .invalid: break
         }
         if isJunction { self.junctions.append(index) }
-        if step.deadline != nil { self.hurried.append(step) }
+        if step.deadline != nil { self.stepsWithDeadline.append(step) }
         if step.undoKey != nil { self.undoable.append(step) }
         for probe in step.probes where self.probing.last !== step {
             switch probe {

@@ -41,7 +41,7 @@ struct ShellScanner {
                 }
             case let byte where Self.separators.contains(byte):
                 self.position += 1
-                let end = byte == UInt8(ascii: "\n") ? self.endOfWrittenText : nil
+                let end = byte == UInt8(ascii: "\n") ? self.hereDocumentDelimiter : nil
                 self.endCommand()
                 if let end {
                     self.skipLines(through: end)
@@ -61,7 +61,7 @@ struct ShellScanner {
     }
 
     /// The delimiter of the last command's here-document, if that is only data and not executed by a shell.
-    private var endOfWrittenText: [UInt8]? {
+    private var hereDocumentDelimiter: [UInt8]? {
         guard ["cat", "tee"].contains(KnownCommand.withoutPrefix(self.words).first?.text),
             let index = self.words.firstIndex(where: { $0.text.hasPrefix("<<") && !$0.text.hasPrefix("<<<") })
         else {

@@ -27,7 +27,7 @@ package enum Suppressions {
         let (left, used) = self.apply(found.silences, to: diagnostics)
         // Do not report unused suppressions if errors prevented some checks, or for warnings that need another file.
         let unused = found.silences.filter { silence in
-            !diagnostics.hasErrors && !used.contains(silence.span) && !self.misfits.contains(silence.code)
+            !diagnostics.hasErrors && !used.contains(silence.span) && !self.mismatches.contains(silence.code)
         }
         return (left + found.mistakes + unused.map { .idleSilence($0.code, at: $0.span) }).inSourceOrder()
     }
@@ -42,7 +42,7 @@ package enum Suppressions {
     }
 
     /// The warnings that appear only when the runbook is compared with a configuration.
-    private static let misfits = [Diagnostic.Code(530), Diagnostic.Code(592)]
+    private static let mismatches = [Diagnostic.Code(530), Diagnostic.Code(592)]
 
     private static func apply(
         _ silences: [Silence],
@@ -155,7 +155,7 @@ private struct SuppressionComment {
         let message: String
         /// The range of the offending word, or `nil` for the whole comment.
         var range: Range<Int>?
-        var slip: Diagnostic.Typo?
+        var typo: Diagnostic.Typo?
     }
 
     init(_ text: Substring, offset: Int) {
@@ -187,8 +187,8 @@ private struct SuppressionComment {
                 return
             case nil:
                 let known = DiagnosticRegistry.codes(.warning).lazy.map(\.description)
-                let slip = DidYouMean.slip(for: String(name), among: known)
-                self.mistake = ParseError(message: "'\(name)' is not a diagnostic code", range: range, slip: slip)
+                let typo = DidYouMean.typo(for: String(name), among: known)
+                self.mistake = ParseError(message: "'\(name)' is not a diagnostic code", range: range, typo: typo)
                 return
             }
         }
@@ -208,7 +208,7 @@ extension Diagnostic {
             message: "the comment suppresses nothing: \(mistake.message)",
             span: span,
             help: "write # selfheal: allow RB0412 because …",
-            slip: mistake.slip
+            typo: mistake.typo
         )
     }
 

@@ -11,11 +11,11 @@ private typealias Code = Diagnostic.Code
 /// Lint rules about timeouts and retries.
 enum TimeRules {
     /// The time that a broker may need to flush its logs and transfer leadership.
-    private static let gentleStop = Milliseconds.minutes(5)
+    private static let gracefulStopTime = Milliseconds.minutes(5)
     /// The timeout of a command that sets none.
     private static let usual = Milliseconds.minutes(1)
     /// The maximum reasonable number of restarts of one node.
-    private static let mostRestarts = 3
+    private static let maxRestarts = 3
 
     static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
         (act.effect == .stops || act.effect == .restarts ? self.hastyStop(act) + self.stubbornRestart(act) : [])
@@ -26,13 +26,13 @@ enum TimeRules {
         let acts = rules.acts(regions)
         var found: [Diagnostic] = []
         for region in regions {
-            for step in rules.syntax.deadline == nil ? region.hurried : region.steps {
+            for step in rules.syntax.deadline == nil ? region.stepsWithDeadline : region.steps {
                 found += self.beyondDeadline(step, rules)
             }
-            found += region.waits.flatMap { self.tooManyLooks(region, $0) }
-            found += acts ? self.waitsIntoNothing(region, rules) : []
+            found += region.waits.flatMap { self.holdExceedsTimeout(region, $0) }
+            found += acts ? self.unhandledWaitFailure(region, rules) : []
         }
-        return found + (acts ? self.triggers(rules) : []) + self.lockless(regions, rules)
+        return found + (acts ? self.triggers(rules) : []) + self.missingLock(regions, rules)
     }
 
     private static func hastyStop(_ act: RuleRegion.Action) -> [Diagnostic] {
@@ -43,7 +43,7 @@ enum TimeRules {
         }
         let given = act.step.timeout
         let timeout = given?.value ?? self.usual
-        guard timeout < self.gentleStop else {
+        guard timeout < self.gracefulStopTime else {
             return []
         }
         return [
@@ -64,7 +64,7 @@ enum TimeRules {
         guard let attempts = act.step.retry?.attempts else {
             return act.step.retry?.within.map { [self.endlessRestart($0)] } ?? []
         }
-        guard attempts.value > self.mostRestarts else {
+        guard attempts.value > self.maxRestarts else {
             return []
         }
         return [
@@ -72,7 +72,7 @@ enum TimeRules {
                 Code(441),
                 "\(attempts.value) restarts in a row are unlikely to fix what three did not",
                 at: attempts.span,
-                help: "write attempts: \(self.mostRestarts) or fewer, and point 'if_failed' to a notification"
+                help: "write attempts: \(self.maxRestarts) or fewer, and point 'if_failed' to a notification"
             )
         ]
     }
@@ -97,28 +97,28 @@ enum TimeRules {
             Code(441),
             "restarts are retried for \(within.value.description) with no limit on their number",
             at: within.span,
-            help: "add attempts: \(self.mostRestarts) or fewer, and point 'if_failed' to a notification"
+            help: "add attempts: \(self.maxRestarts) or fewer, and point 'if_failed' to a notification"
         )
     }
 
     /// Warns about a wait whose condition must hold for longer than its timeout.
-    private static func tooManyLooks(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
+    private static func holdExceedsTimeout(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let step = region.steps[index]
-        guard case .wait(let syntax) = step.verb, let looks = syntax.consecutive,
+        guard case .wait(let syntax) = step.verb, let probing = syntax.consecutive,
             case .wait(let action) = region.states[index].action,
             let timeout = step.timeout
         else {
             return []
         }
-        guard Double(action.every.count) * Double(looks.value - 1) >= Double(timeout.value.count) else {
+        guard Double(action.every.count) * Double(probing.value - 1) >= Double(timeout.value.count) else {
             return []
         }
         return [
             .advice(
                 Code(462),
-                "'\(step.name.value)' cannot succeed: \(looks.value) probes, one every \(action.every), take "
+                "'\(step.name.value)' cannot succeed: \(probing.value) probes, one every \(action.every), take "
                     + "longer than its timeout of \(timeout.value)",
-                at: looks.span,
+                at: probing.span,
                 notes: [Diagnostic.Note(message: "the timeout is here", span: timeout.span)],
                 help: "lower 'consecutive' or 'every', or raise the timeout"
             )
@@ -150,11 +150,11 @@ enum TimeRules {
     }
 
     /// Warns about a wait that can fail without any notification or cleanup.
-    private static func waitsIntoNothing(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
+    private static func unhandledWaitFailure(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
         guard rules.syntax.onFailure == nil, rules.syntax.finally == nil, !region.isHandled else {
             return []
         }
-        let firstAct = region.acts.first { $0.effect.changesTheWorld }?.index ?? .max
+        let firstAct = region.acts.first { $0.effect.isMutating }?.index ?? .max
         return region.waits.compactMap { index in
             let step = region.steps[index]
             guard step.routes.isEmpty else {
@@ -202,9 +202,9 @@ enum TimeRules {
     /// Warns about a missing lock.
     ///
     /// Two runs can each be correct and still take the cluster down together.
-    private static func lockless(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        guard rules.syntax.locks.isEmpty, rules.startsByItself,
-            let act = regions.lazy.flatMap(\.acts).first(where: { $0.effect.changesTheWorld })
+    private static func missingLock(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
+        guard rules.syntax.locks.isEmpty, rules.isTriggered,
+            let act = regions.lazy.flatMap(\.acts).first(where: { $0.effect.isMutating })
         else {
             return []
         }

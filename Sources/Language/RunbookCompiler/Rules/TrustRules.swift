@@ -17,14 +17,14 @@ enum TrustRules {
     /// It is longer on large disks.
     private static let recovery = Milliseconds.minutes(30)
     /// The maximum number of notifications to check in one step list.
-    private static let mostMessages = 50
+    private static let maxMessages = 50
 
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let brokers = rules.selections(ofRole: RoleTraits.kafkaBroker.name)
         return regions.flatMap { region in
-            self.cutRecovery(region, brokers) + self.rollWithoutClients(region, brokers, rules)
-                + self.hostageOfMail(region)
-        } + self.strangeCluster(regions, rules) + self.untried(regions, rules)
+            self.interruptedRecovery(region, brokers) + self.rollWithoutClients(region, brokers, rules)
+                + self.repairBlockedByNotification(region)
+        } + self.uncheckedClusterID(regions, rules) + self.untried(regions, rules)
     }
 
     // MARK: Recovery
@@ -32,7 +32,7 @@ enum TrustRules {
     /// Warns about a wait for a broker whose timeout leads to another restart.
     ///
     /// Each restart begins log recovery again, so it never finishes.
-    private static func cutRecovery(_ region: RuleRegion, _ brokers: Set<String>) -> [Diagnostic] {
+    private static func interruptedRecovery(_ region: RuleRegion, _ brokers: Set<String>) -> [Diagnostic] {
         // Without a backward jump, nothing is repeated.
         guard !brokers.isEmpty, region.graph.jumpsBack else {
             return []
@@ -81,7 +81,7 @@ enum TrustRules {
                 $0.effect == .restarts && $0.isOver(brokers, in: region)
                     && !rules.hasWarned(of: $0.step)
             }),
-            !region.steps.contains(where: \.asksSomethingOfTheSite)
+            !region.steps.contains(where: \.hasSiteProbe)
         else {
             return []
         }
@@ -99,12 +99,12 @@ enum TrustRules {
     // MARK: Notifications
 
     /// Warns if a failed notification prevents a repair.
-    private static func hostageOfMail(_ region: RuleRegion) -> [Diagnostic] {
+    private static func repairBlockedByNotification(_ region: RuleRegion) -> [Diagnostic] {
         // Each check traverses the graph, and a list may have ten thousand steps.
-        region.routedMessages.prefix(self.mostMessages).compactMap { index in
+        region.routedMessages.prefix(self.maxMessages).compactMap { index in
             let step = region.steps[index]
             guard let route = step.routes.first(where: { $0.outcome == .failed }),
-                case .state(let told) = region.states[index].routes.succeeded
+                case .state(let reported) = region.states[index].routes.succeeded
             else {
                 return nil
             }
@@ -114,10 +114,10 @@ enum TrustRules {
                 } else {
                     nil
                 }
-            let afterwards = region.graph.reachable(from: told)
+            let afterwards = region.graph.reachable(from: reported)
             guard
                 let act = region.acts.first(where: {
-                    $0.effect.changesTheWorld && afterwards.contains($0.index)
+                    $0.effect.isMutating && afterwards.contains($0.index)
                         && untold?.contains($0.index) != true
                 })
             else {
@@ -139,7 +139,7 @@ enum TrustRules {
 
     /// Warns about comparing epochs without checking the cluster id, because the epochs of different clusters are
     /// unrelated.
-    private static func strangeCluster(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
+    private static func uncheckedClusterID(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let members = rules.selections(ofRole: RoleTraits.zookeeper.name)
         guard !members.isEmpty else {
             return []
@@ -171,7 +171,7 @@ enum TrustRules {
 
     /// Warns about an automatic runbook that declares no properties.
     private static func untried(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        guard rules.plan.autonomy == .automatic, rules.syntax.properties.isEmpty, rules.startsByItself,
+        guard rules.plan.autonomy == .automatic, rules.syntax.properties.isEmpty, rules.isTriggered,
             let autonomy = rules.syntax.autonomy, rules.acts(regions)
         else {
             return []
@@ -211,7 +211,7 @@ extension StepSyntax {
     }
 
     /// Whether it probes a site-specific program or URL, as opposed to the product's own health check.
-    fileprivate var asksSomethingOfTheSite: Bool {
+    fileprivate var hasSiteProbe: Bool {
         switch self.question {
         case .ssh, .http: return true
         default: break

@@ -41,7 +41,7 @@ struct MisplacedKeys {
         for var diagnostic in others where diagnostic.code.number == 102 {
             if let move = self.moves[diagnostic.span] {
                 diagnostic.help = move.help
-                diagnostic.slip = nil
+                diagnostic.typo = nil
                 self.diagnostics.append(diagnostic)
             }
         }

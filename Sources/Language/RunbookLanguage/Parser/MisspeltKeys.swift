@@ -11,20 +11,20 @@ struct MisspeltKeys {
     /// The diagnostics of the keys, each with its correction.
     private let misspelt: [Diagnostic]
     /// The corrections, by key position.
-    private let slips: [SourceSpan: Diagnostic.Typo]
+    private let typos: [SourceSpan: Diagnostic.Typo]
 
     /// A file with more typos than this is read without corrections.
     private static let limit = 50
 
     /// Finds the misspelt keys among the diagnostics of the uncorrected tree.
     init?(_ diagnostics: [Diagnostic]) {
-        let misspelt = diagnostics.filter { $0.slip != nil && Self.codes.contains($0.code.number) }
+        let misspelt = diagnostics.filter { $0.typo != nil && Self.codes.contains($0.code.number) }
         guard !misspelt.isEmpty, misspelt.count <= Self.limit else {
             return nil
         }
         self.misspelt = misspelt
-        let places = misspelt.compactMap { diagnostic in diagnostic.slip.map { (diagnostic.span, $0) } }
-        self.slips = Dictionary(places) { first, _ in first }
+        let places = misspelt.compactMap { diagnostic in diagnostic.typo.map { (diagnostic.span, $0) } }
+        self.typos = Dictionary(places) { first, _ in first }
     }
 
     /// The codes for an unknown key, and for a step without a verb that has a key resembling one.
@@ -36,21 +36,21 @@ struct MisspeltKeys {
     /// too.
     func diagnostics(taking others: inout [Diagnostic], in root: YAMLNode) -> [Diagnostic] {
         let verbs = self.misspelt.filter {
-            $0.code.number == 112 && $0.slip.map { DidYouMean.isSynonym($0.written) } ?? false
+            $0.code.number == 112 && $0.typo.map { DidYouMean.isSynonym($0.written) } ?? false
         }
         let guessed = verbs.isEmpty ? [] : self.steps(in: root, atKeys: Set(verbs.map(\.span)))
         others.removeAll { other in self.misspelt.contains(other) || guessed.contains { $0.contains(other.span) } }
         // If the value also has the wrong shape for the intended key, add that to the fix.
         return self.misspelt.map { diagnostic in
-            guard let slip = diagnostic.slip, let value = self.value(ofKeyAt: diagnostic.span, in: root),
+            guard let typo = diagnostic.typo, let value = self.value(ofKeyAt: diagnostic.span, in: root),
                 let index = others.firstIndex(where: { $0.code.number == 101 && $0.span == value })
             else {
                 return diagnostic
             }
             let shape = others.remove(at: index)
             var diagnostic = diagnostic
-            diagnostic.help = "\(slip.help) \(shape.help ?? shape.message)"
-            diagnostic.slip = nil
+            diagnostic.help = "\(typo.help) \(shape.help ?? shape.message)"
+            diagnostic.typo = nil
             return diagnostic
         }
     }
@@ -88,10 +88,10 @@ struct MisspeltKeys {
             node.kind = .mapping(
                 pairs.map { pair in
                     var pair = pair
-                    if let slip = self.slips[pair.key.span], slip.written == pair.key.text,
-                        keys.insert(slip.meant).inserted
+                    if let typo = self.typos[pair.key.span], typo.written == pair.key.text,
+                        keys.insert(typo.meant).inserted
                     {
-                        pair.key.text = slip.meant
+                        pair.key.text = typo.meant
                     }
                     pair.value = self.corrected(pair.value)
                     return pair

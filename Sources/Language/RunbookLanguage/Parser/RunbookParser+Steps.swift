@@ -65,7 +65,7 @@ extension RunbookParser {
             own.undo = [self.undo(undo.value, of: name)].compactMap { $0 }
             own.undoKey = undo.key.span
         }
-        own.strangeWords = reader.strangeWords
+        own.unknownKeyValues = reader.unknownKeyValues
         // If the verb is unknown, all its keys would be too, so report only the verb.
         reader.finish(reportingUnknownKeys: verb != nil)
         return StepSyntax(name: name ?? Spanned("", at: node.span), span: node.span, verb: verb, keys: keys, own: own)

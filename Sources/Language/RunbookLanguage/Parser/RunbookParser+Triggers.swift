@@ -29,7 +29,7 @@ extension RunbookParser {
         var timezone = reader.text("timezone")
         let catchUp = reader.word("catch_up", AlertSyntax.CatchUp.self)
         let times = reader.text("times").flatMap(self.rateLimit)
-        let unless = reader.take("unless").flatMap { self.callOff($0, of: kinds.first?.key.text) }
+        let unless = reader.take("unless").flatMap { self.inhibitor($0, of: kinds.first?.key.text) }
         let cooldown = reader.duration("cooldown")
         let limit = reader.text("limit").flatMap(self.rateLimit)
         if kinds.count > 1 {
@@ -74,7 +74,7 @@ extension RunbookParser {
     }
 
     /// Parses the inhibit rule (`unless`) of a trigger of the kind `trigger`.
-    private func callOff(_ node: YAMLNode, of trigger: String?) -> InhibitorSyntax? {
+    private func inhibitor(_ node: YAMLNode, of trigger: String?) -> InhibitorSyntax? {
         let example = "write unless: { alert: KafkaBrokerUp, within: 5m }"
         guard var reader = MappingReader(node, what: "'unless'", keys: .inhibitRule, sink: self.sink, help: example)
         else {

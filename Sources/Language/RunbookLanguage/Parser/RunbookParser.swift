@@ -20,7 +20,7 @@ package struct RunbookParser {
     package static func parse(_ root: YAMLNode) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic]) {
         var (syntax, found, known) = self.parseAsWritten(root)
         var meant = root
-        var told: [Diagnostic] = []
+        var reported: [Diagnostic] = []
         // The content of a misspelt key is read after the correction, and may contain further typos.
         for _ in 0..<Self.readings {
             let misplaced = MisplacedKeys(&found, in: meant, known: known)
@@ -28,16 +28,16 @@ package struct RunbookParser {
             guard misplaced != nil || misspelt != nil else {
                 break
             }
-            told += misplaced?.diagnostics ?? []
+            reported += misplaced?.diagnostics ?? []
             let moved = misplaced?.corrected(meant) ?? meant
             let corrected = misspelt?.corrected(moved) ?? moved
             (syntax, found, known) = self.parseAsWritten(corrected)
             if let misspelt {
-                told += misspelt.diagnostics(taking: &found, in: meant)
+                reported += misspelt.diagnostics(taking: &found, in: meant)
             }
             meant = corrected
         }
-        return (syntax, (told + found).inSourceOrder())
+        return (syntax, (reported + found).inSourceOrder())
     }
 
     private static let readings = 3
@@ -278,11 +278,11 @@ package struct RunbookParser {
 package enum Naming {
     /// A name that expressions use: `[a-z][a-z0-9_]*`, at most 64 characters.
     package static func isName(_ text: String) -> Bool {
-        self.isName(text, alsoAllowing: "_") && !self.wordsOfExpressions.contains(text)
+        self.isName(text, alsoAllowing: "_") && !self.expressionKeywords.contains(text)
     }
 
     /// CEL keywords, which cannot be used as names.
-    package static let wordsOfExpressions: Set<String> = ["true", "false", "null", "in"]
+    package static let expressionKeywords: Set<String> = ["true", "false", "null", "in"]
 
     /// A runbook's name is also a file's name and may have hyphens.
     package static func isRunbookName(_ text: String) -> Bool {

@@ -239,7 +239,7 @@ package final class StepSyntax: Sendable {
     package let undo: [StepSyntax]
     package let undoKey: SourceSpan?
     /// The values of unknown keys, which may have been meant as jump targets.
-    package let strangeWords: [String]
+    package let unknownKeyValues: [String]
     package let verb: VerbSyntax
     /// The position of the verb.
     package let verbSpan: SourceSpan
@@ -263,7 +263,7 @@ package final class StepSyntax: Sendable {
         self.routes = own.routes
         self.undo = own.undo
         self.undoKey = own.undoKey
-        self.strangeWords = own.strangeWords
+        self.unknownKeyValues = own.unknownKeyValues
     }
 
     /// The keys that a step and an undo have in common.
@@ -288,7 +288,7 @@ package final class StepSyntax: Sendable {
         var routes: [RouteSyntax] = []
         var undo: [StepSyntax] = []
         var undoKey: SourceSpan?
-        var strangeWords: [String] = []
+        var unknownKeyValues: [String] = []
     }
 }
 

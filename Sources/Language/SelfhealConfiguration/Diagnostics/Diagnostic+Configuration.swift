@@ -10,7 +10,7 @@ extension Diagnostic {
     /// Reports an unsupported key.
     ///
     /// For a partly supported section, the help may point to the equivalent setting.
-    package static func notActedUpon(_ key: String, at span: SourceSpan) -> Self {
+    package static func unsupportedKey(_ key: String, at span: SourceSpan) -> Self {
         let instead = UnsupportedKeys.instead[key]
         let other = instead.map { "\($0); " } ?? ""
         let help = "\(other)you can remove it; the rest of the file is still used"
@@ -85,7 +85,7 @@ extension Diagnostic {
             message: "the runbook '\(runbook)' has no setting '\(name.value)'",
             span: name.span,
             help: "available: \(known.joined(separator: ", "))",
-            slip: DidYouMean.slip(for: name.value, among: known)
+            typo: DidYouMean.typo(for: name.value, among: known)
         )
     }
 
@@ -176,7 +176,7 @@ extension Diagnostic {
         )
     }
 
-    package static func relativeFolder(_ key: String, _ path: String, at span: SourceSpan) -> Self {
+    package static func relativeDirectory(_ key: String, _ path: String, at span: SourceSpan) -> Self {
         self.error(
             510,
             "'\(path)' is not an absolute path",
@@ -308,7 +308,7 @@ extension Diagnostic {
         )
     }
 
-    package static func lookLongerThanInterval(
+    package static func timeoutExceedsInterval(
         _ timeout: Milliseconds,
         _ every: Milliseconds,
         at span: SourceSpan,
@@ -327,7 +327,7 @@ extension Diagnostic {
         self.error(535, "'\(text)' is not a valid approver", at: span, help: "write role:NAME or person:NAME")
     }
 
-    package static func nobodyToAsk(_ approver: Approver, _ people: [Person], at span: SourceSpan) -> Self {
+    package static func noApprovers(_ approver: Approver, _ people: [Person], at span: SourceSpan) -> Self {
         let known =
             switch approver {
             case _ where people.isEmpty: "the configuration has no 'people:'; add the operators with their roles"

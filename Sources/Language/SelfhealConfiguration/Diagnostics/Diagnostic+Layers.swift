@@ -34,7 +34,7 @@ extension Diagnostic {
         file: String,
         known: [String],
         at span: SourceSpan,
-        slip: Typo? = nil
+        typo: Typo? = nil
     ) -> Self {
         Self(
             code: Code(563),
@@ -43,7 +43,7 @@ extension Diagnostic {
             span: span,
             help: "write '\(file)', or 'environments: { \(name): … }'"
                 + (known.isEmpty ? "" : "; available: \(known.joined(separator: ", "))"),
-            slip: slip
+            typo: typo
         )
     }
 
@@ -82,7 +82,7 @@ extension Diagnostic {
             help:
                 "available: \(known.isEmpty ? "none" : shown); to add a new one, write it as a list element "
                 + "with its name",
-            slip: DidYouMean.slip(for: name, among: known)
+            typo: DidYouMean.typo(for: name, among: known)
         )
     }
 

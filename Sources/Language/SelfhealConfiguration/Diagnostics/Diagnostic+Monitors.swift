@@ -80,12 +80,12 @@ extension Diagnostic {
         )
     }
 
-    package static func unwatchableRunbook(_ path: Spanned<String>, _ reason: String, cure: String? = nil) -> Self {
+    package static func unwatchableRunbook(_ path: Spanned<String>, _ reason: String, remedy: String? = nil) -> Self {
         self.error(
             582,
             "'\(path.value)' cannot be watched: \(reason)",
             at: path.span,
-            help: cure ?? "'selfheal serve' does not start until this is fixed"
+            help: remedy ?? "'selfheal serve' does not start until this is fixed"
         )
     }
 

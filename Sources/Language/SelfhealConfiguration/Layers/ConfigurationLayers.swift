@@ -27,7 +27,7 @@ struct ConfigurationLayers {
     }
 
     let sources: ConfigurationSources
-    private(set) var folders: LocalDirectories
+    private(set) var directories: LocalDirectories
     private(set) var files: [SourceFile] = []
     private(set) var sought: [String] = []
     private(set) var environment: String?
@@ -39,9 +39,9 @@ struct ConfigurationLayers {
     private var syntax: [Diagnostic] = []
     private var overlays: [Overlay] = []
 
-    init(_ sources: ConfigurationSources, folders: LocalDirectories) {
+    init(_ sources: ConfigurationSources, directories: LocalDirectories) {
         self.sources = sources
-        self.folders = folders
+        self.directories = directories
     }
 
     var diagnostics: [Diagnostic] { self.syntax + self.sink.diagnostics }
@@ -49,7 +49,7 @@ struct ConfigurationLayers {
     /// Merges all layers without expanding references, or returns `nil` if they cannot be merged.
     mutating func assemble(_ main: YAMLDocument) -> YAMLNode? {
         self.sought.append(main.file.path)
-        self.files.append(SecretKeyNames.covering(main))
+        self.files.append(SecretKeyNames.masking(main))
         self.syntax += SecretKeyNames.diagnostics(of: main)
         guard let root = main.root else {
             return nil
@@ -66,10 +66,10 @@ struct ConfigurationLayers {
         let settings = SettingArguments(self.sources.settings, self.sink)
         if let file = settings.file {
             self.files.append(file)
-            self.folders.others[file.path] = "."
+            self.directories.others[file.path] = "."
         }
         for setting in settings.layers {
-            tree = self.lay(self.withoutLayerKeys(setting), upon: tree)
+            tree = self.override(self.withoutLayerKeys(setting), upon: tree)
         }
         // Report missing keys against the main file.
         tree.span = root.span
@@ -78,7 +78,7 @@ struct ConfigurationLayers {
 
     /// Returns the path by which another file would refer to the main file.
     private func path(of main: YAMLDocument) -> String {
-        self.folders.resolve(main.file.path.split(separator: "/").last.map { String($0) } ?? main.file.path)
+        self.directories.resolve(main.file.path.split(separator: "/").last.map { String($0) } ?? main.file.path)
     }
 
     private func merge(_ lower: YAMLNode, _ upper: YAMLNode) -> YAMLNode {
@@ -86,8 +86,8 @@ struct ConfigurationLayers {
     }
 
     /// Merges an override layer, in which `null` may remove a key that is absent.
-    private func lay(_ upper: YAMLNode, upon lower: YAMLNode) -> YAMLNode {
-        LayerMerge(sink: self.sink, takesAwayWhatIsMissing: true).merge(lower, upper, at: [])
+    private func override(_ upper: YAMLNode, upon lower: YAMLNode) -> YAMLNode {
+        LayerMerge(sink: self.sink, allowsRemovingAbsentKeys: true).merge(lower, upper, at: [])
     }
 
     // MARK: One file
@@ -161,7 +161,7 @@ struct ConfigurationLayers {
     }
 
     private mutating func include(_ name: Spanned<String>, chain: [String]) -> YAMLNode? {
-        let path = self.folders.resolve(name)
+        let path = self.directories.resolve(name)
         if let index = chain.firstIndex(where: { Self.normal($0) == Self.normal(path) }) {
             self.sink.report(.includeCycle(Array(chain[index...]) + [path], at: name.span))
             return nil
@@ -201,9 +201,9 @@ struct ConfigurationLayers {
         return self.sources.read(path).map { bytes in
             let document = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration)
             if !self.files.contains(where: { $0.path == path }) {
-                self.files.append(SecretKeyNames.covering(document))
+                self.files.append(SecretKeyNames.masking(document))
             }
-            self.folders.others[path] = LocalDirectories.folder(of: path)
+            self.directories.others[path] = LocalDirectories.directory(of: path)
             self.syntax += SecretKeyNames.diagnostics(of: document)
             return document.root.flatMap { self.mapping($0, "'\(path)'") }
         }
@@ -224,13 +224,13 @@ struct ConfigurationLayers {
             )
             tree = self.merge(tree, YAMLNode(kind: .mapping([YAMLPair(key: key, value: value)]), span: name.span))
         }
-        let file = self.folders.resolve(Self.overlayName(of: main.file.path, name.value))
+        let file = self.directories.resolve(Self.overlayName(of: main.file.path, name.value))
         var isThere = self.apply(name.value, to: &tree)
         switch self.read(file) {
         case .success(let root):
             isThere = true
             if let root {
-                tree = self.lay(self.flatten(root, chain: [self.path(of: main), file]), upon: tree)
+                tree = self.override(self.flatten(root, chain: [self.path(of: main), file]), upon: tree)
                 _ = self.apply(name.value, to: &tree)
             }
         case .failure(let problem) where problem.isMissing: break
@@ -244,11 +244,11 @@ struct ConfigurationLayers {
             let path = SourceSpan.wholeFile(main.file.path)
             self.sink.report(.nothingForEnvironment(name.value, file: file, known: self.environments, at: path))
         } else if !Self.namedEnvironments.contains(name.value),
-            let slip = DidYouMean.slip(for: name.value, among: self.known.union(Self.namedEnvironments).sorted())
+            let typo = DidYouMean.typo(for: name.value, among: self.known.union(Self.namedEnvironments).sorted())
         {
             // A typo would silently skip the environment's overrides, including the production checks.
             self.sink.report(
-                .nothingForEnvironment(name.value, file: file, known: self.environments, at: name.span, slip: slip)
+                .nothingForEnvironment(name.value, file: file, known: self.environments, at: name.span, typo: typo)
             )
         }
     }
@@ -276,7 +276,7 @@ struct ConfigurationLayers {
         let found = self.overlays.filter { $0.environment == environment }
         self.overlays.removeAll { $0.environment == environment }
         for overlay in found {
-            tree = self.lay(overlay.tree, upon: tree)
+            tree = self.override(overlay.tree, upon: tree)
         }
         return !found.isEmpty
     }

@@ -46,7 +46,7 @@ extension EffectiveConfiguration {
             ("recovery.max_attempts", ["watch", "brake", "refuse_after"], .int(Int64(watch.startsBeforeRefusing))),
             (
                 "recovery.initial_delay_seconds", ["watch", "cooldown"],
-                .string("\(max(watch.cooldown, watch.leastCooldown))")
+                .string("\(max(watch.cooldown, watch.minCooldown))")
             ),
         ]
         for (cause, path, value) in consequences

@@ -21,7 +21,7 @@ struct EnvironmentExpansion {
     }
 
     let environment: [String: String]
-    let folders: LocalDirectories
+    let directories: LocalDirectories
     let read: ConfigurationSources.Reader
     /// The files that references name, whether or not they are there.
     private(set) var secretFiles: [String] = []
@@ -44,14 +44,14 @@ struct EnvironmentExpansion {
     /// The minimum length of a secret to mask.
     ///
     /// A shorter one would match unrelated words.
-    private static let leastSecretBytes = 4
+    private static let minSecretBytes = 4
     /// The maximum size of a secret file.
     private static let secretLimit = 64 << 10
 
-    init(_ sources: ConfigurationSources, folders: LocalDirectories) {
+    init(_ sources: ConfigurationSources, directories: LocalDirectories) {
         self.environment = sources.environment
         self.read = sources.read
-        self.folders = folders
+        self.directories = directories
     }
 
     /// The secrets that stay references, by section.
@@ -75,12 +75,12 @@ struct EnvironmentExpansion {
 
     /// Replaces a secret file's content in a diagnostic with its reference, because a secret under the wrong key is
     /// still secret.
-    func covering(_ diagnostic: Diagnostic) -> Diagnostic {
+    func masking(_ diagnostic: Diagnostic) -> Diagnostic {
         var covered = diagnostic
-        for (text, reference) in self.secrets[diagnostic.span] ?? [] where text.utf8.count >= Self.leastSecretBytes {
+        for (text, reference) in self.secrets[diagnostic.span] ?? [] where text.utf8.count >= Self.minSecretBytes {
             covered.message.replace(text, with: reference)
             covered.help?.replace(text, with: reference)
-            covered.slip = nil
+            covered.typo = nil
         }
         return covered
     }
@@ -204,7 +204,7 @@ struct EnvironmentExpansion {
         in scalar: SourceSpan,
         at place: () -> SourceSpan
     ) -> String? {
-        let path = self.folders.resolve(Spanned(name, at: scalar))
+        let path = self.directories.resolve(Spanned(name, at: scalar))
         if !self.secretFiles.contains(path) {
             self.secretFiles.append(path)
         }

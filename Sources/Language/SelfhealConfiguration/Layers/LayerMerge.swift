@@ -19,7 +19,7 @@ import RunbookYAML
 struct LayerMerge {
     let sink: DiagnosticSink
     /// Whether `null` is allowed for a key that the lower layer lacks.
-    var takesAwayWhatIsMissing = false
+    var allowsRemovingAbsentKeys = false
 
     /// Lists whose elements have names.
     private static let namedLists: Set<[String]> = [
@@ -60,7 +60,7 @@ struct LayerMerge {
             let key = pair.key.text
             let other = Self.others(of: key).first { places[$0] != nil }
             guard let index = places[key] ?? other.flatMap({ places[$0] }), let old = pairs[index] else {
-                guard let pair = self.takesAwayWhatIsMissing ? Self.withoutNulls(pair) : pair else {
+                guard let pair = self.allowsRemovingAbsentKeys ? Self.withoutNulls(pair) : pair else {
                     continue
                 }
                 places[key] = pairs.count

@@ -33,7 +33,7 @@ struct SettingArguments {
         }
         let before = sink.diagnostics.count
         self.layers = lines.indices.compactMap { Self.layer(file.utf8Range(ofLine: $0 + 1), of: file, sink) }
-        self.file = SecretKeyNames.covering(file, with: self.layers, isBroken: sink.diagnostics.count > before)
+        self.file = SecretKeyNames.masking(file, with: self.layers, isBroken: sink.diagnostics.count > before)
     }
 
     private static func layer(_ line: Range<Int>, of file: SourceFile, _ sink: DiagnosticSink) -> YAMLNode? {

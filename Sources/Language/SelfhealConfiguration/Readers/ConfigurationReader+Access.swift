@@ -32,7 +32,7 @@ extension ConfigurationReader {
             isGiven: true,
             user: self.user(&reader),
             port: reader.int("port")?.value,
-            identityFile: reader.text("identity_file").map { self.folders.resolve($0) },
+            identityFile: reader.text("identity_file").map { self.directories.resolve($0) },
             proof: self.proof(&reader),
             knownHosts: self.knownHosts(&reader),
             jump: reader.texts("jump"),
@@ -77,7 +77,7 @@ extension ConfigurationReader {
         let address = reader.text("address").flatMap(self.host)?.value ?? host
         let port = reader.int("port")?.value ?? defaults.port ?? reader.table.defaultValue(of: "port")
         let user = self.user(&reader) ?? defaults.user
-        let identity = reader.text("identity_file").map { self.folders.resolve($0) } ?? defaults.identityFile
+        let identity = reader.text("identity_file").map { self.directories.resolve($0) } ?? defaults.identityFile
         let keys = reader.texts("host_key")
         let proof = self.proof(&reader, defaults.proof)
         let knownHosts = self.knownHosts(&reader) ?? defaults.knownHosts

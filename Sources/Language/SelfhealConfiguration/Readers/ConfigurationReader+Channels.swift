@@ -58,7 +58,7 @@ extension ConfigurationReader {
             case .smtp: self.mail(&reader)
             case .webhook: self.webhook(&reader, isSlack: false).map { .webhook($0) }
             case .slack: self.webhook(&reader, isSlack: true).map { .slack($0) }
-            case .file: reader.requiredText("path").map { .file(path: self.folders.resolve($0)) }
+            case .file: reader.requiredText("path").map { .file(path: self.directories.resolve($0)) }
             case .console: .console
             }
         reader.finish()
@@ -73,7 +73,7 @@ extension ConfigurationReader {
         let recipients = self.recipients(&reader)
         let encryption = reader.word("tls", ChannelConfiguration.Encryption.self)
         let credentials = self.credentials(&reader)
-        let authorities = reader.text("ca_file").map { self.folders.resolve($0) }
+        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
         let hello = reader.text("hello")
         if let hello, !Characters.isHost(hello.value) || hello.value.contains("%") {
             self.sink.report(.badHost(hello.value, at: hello.span))
@@ -176,7 +176,7 @@ extension ConfigurationReader {
                 ChannelConfiguration.Header(name.value, $0.value)
             }
         }
-        let authorities = reader.text("ca_file").map { self.folders.resolve($0) }
+        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
         let credentials = self.credentials(&reader)
         let proxy = self.channelProxy(&reader)
         return url.map {

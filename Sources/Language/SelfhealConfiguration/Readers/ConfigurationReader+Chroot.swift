@@ -22,7 +22,7 @@ extension ConfigurationReader {
 
 extension Diagnostic {
     fileprivate static func relativeChroot(_ path: String, at span: SourceSpan) -> Self {
-        var diagnostic = Self.relativeFolder("zookeeper_chroot", path, at: span)
+        var diagnostic = Self.relativeDirectory("zookeeper_chroot", path, at: span)
         diagnostic.help = "'zookeeper_chroot' is the path at the end of Kafka's zookeeper.connect, such as /kafka"
         return diagnostic
     }

@@ -49,7 +49,7 @@ extension ConfigurationReader {
             endpoint.headers[name.value] = reader.text(node, name.value)?.value
             self.checkHeader(name, hasCredentials: endpoint.password != nil || endpoint.token != nil)
         }
-        endpoint.authorities = reader.text("ca_file").map { self.folders.resolve($0) }
+        endpoint.authorities = reader.text("ca_file").map { self.directories.resolve($0) }
         if let proxy = reader.text("proxy") {
             endpoint.proxy = proxy.value
             let parts = proxy.value.split(separator: "://", maxSplits: 1)

@@ -11,7 +11,7 @@ extension ConfigurationReader {
     /// The minimum length of a secret.
     ///
     /// A shorter one could be guessed.
-    private static let leastSecretBytes = 16
+    private static let minSecretBytes = 16
 
     func http(_ reader: inout MappingReader, _ stored: HTTPSettings) -> HTTPSettings? {
         let listen = reader.text("listen")
@@ -79,8 +79,8 @@ extension ConfigurationReader {
         guard let key = token ?? signature else {
             return nil
         }
-        guard key.value.reveal().utf8.count >= Self.leastSecretBytes else {
-            self.sink.report(.shortSecret(what, least: Self.leastSecretBytes, at: key.span))
+        guard key.value.reveal().utf8.count >= Self.minSecretBytes else {
+            self.sink.report(.shortSecret(what, least: Self.minSecretBytes, at: key.span))
             return nil
         }
         return token == nil ? .signature(key.value) : .token(key.value)

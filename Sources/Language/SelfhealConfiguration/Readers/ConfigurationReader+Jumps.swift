@@ -99,7 +99,7 @@ extension ConfigurationReader {
 
     /// Reads `known_hosts`, relative to the configuration's directory.
     func knownHosts(_ reader: inout MappingReader) -> String? {
-        reader.text("known_hosts").map { self.folders.resolve($0) }
+        reader.text("known_hosts").map { self.directories.resolve($0) }
     }
 
     func proof(_ reader: inout MappingReader, _ defaults: SSHCredentials = SSHCredentials()) -> SSHCredentials {
@@ -125,7 +125,7 @@ extension ConfigurationReader {
             self.sink.report(.badPublicKey(problem, at: key.span))
             return proof
         }
-        let socket = word.value == "true" ? nil : self.folders.resolve(word)
+        let socket = word.value == "true" ? nil : self.directories.resolve(word)
         proof.agent = AgentAccess(socket: socket, publicKey: key.value)
         return proof
     }
@@ -138,7 +138,7 @@ extension ConfigurationReader {
         }
         let name = String(text.value.dropFirst(2).dropLast())
         if name.hasPrefix("file:"), name.utf8.count > 5 {
-            return .file(self.folders.resolve(Spanned(String(name.dropFirst(5)), at: text.span)))
+            return .file(self.directories.resolve(Spanned(String(name.dropFirst(5)), at: text.span)))
         }
         guard name.utf8.allSatisfy({ $0 == UInt8(ascii: "_") || Characters.isLetterOrDigit($0) }) else {
             self.sink.report(.secretInConfiguration(what, at: text.span))
@@ -165,7 +165,7 @@ extension ConfigurationReader {
         let method: BecomeMethod = inner.word("method")?.value ?? inner.table.defaultValue(of: "method")
         let receipts = inner.text("receipts")
         if let receipts, !receipts.value.hasPrefix("/") {
-            self.sink.report(.relativeFolder("receipts", receipts.value, at: receipts.span))
+            self.sink.report(.relativeDirectory("receipts", receipts.value, at: receipts.span))
         }
         return user.map { Become(user: $0.value, method: method, receipts: receipts?.value) }
     }

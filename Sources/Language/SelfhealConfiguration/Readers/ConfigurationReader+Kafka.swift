@@ -44,15 +44,15 @@ extension ConfigurationReader {
             return nil
         }
         defer { inner.finish() }
-        let authorities = inner.text("ca_file").map { self.folders.resolve($0) }
-        let key = inner.text("key").map { self.folders.resolve($0) }
+        let authorities = inner.text("ca_file").map { self.directories.resolve($0) }
+        let key = inner.text("key").map { self.directories.resolve($0) }
         let certificate =
             key == nil
             ? inner.text("certificate")
             : inner.requiredText("certificate", because: "add the certificate that belongs to the key")
         return KafkaAccess.Encryption(
             authorities: authorities,
-            certificate: certificate.map { self.folders.resolve($0) },
+            certificate: certificate.map { self.directories.resolve($0) },
             key: key
         )
     }

@@ -17,7 +17,7 @@ extension ConfigurationReader {
         let url = reader.requiredText("url", because: "add the address of the API server: url: https://10.96.0.1:443")
         let token = reader.text("token")
         let source = token.flatMap { self.secretSource($0, "a token") }
-        let authorities = reader.text("ca_file").map { self.folders.resolve($0) }
+        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
         guard let url else {
             return nil
         }

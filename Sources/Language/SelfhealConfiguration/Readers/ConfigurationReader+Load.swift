@@ -11,7 +11,7 @@ import RunbookYAML
 /// Combines `watch.load`, `monitoring.load_aware_thresholds` and `recovery.load_sensitive_recovery` into one load rule.
 extension ConfigurationReader {
     /// The values of these sections, collected until all have been read.
-    struct LoadWords {
+    struct LoadSections {
         /// Whether `watch.load` is present, even if it is invalid.
         fileprivate var hasSource = false
         fileprivate var url: String?
@@ -24,7 +24,7 @@ extension ConfigurationReader {
         fileprivate var asker: Spanned<String>?
     }
 
-    func load(_ watch: inout MappingReader, _ words: inout LoadWords) {
+    func load(_ watch: inout MappingReader, _ words: inout LoadSections) {
         words.hasSource = watch.keySpan("load") != nil
         watch.section("load") { load, _ in
             words.url = load.requiredText("url", because: "add the address of a Prometheus server")?.value
@@ -43,7 +43,7 @@ extension ConfigurationReader {
     func loadAwareThresholds(
         _ monitoring: inout MappingReader,
         _ settings: inout MonitorSettings,
-        _ words: inout LoadWords
+        _ words: inout LoadSections
     ) {
         monitoring.section("load_aware_thresholds") { thresholds, key in
             words.cpu = thresholds.int("cpu_threshold")?.value
@@ -53,14 +53,14 @@ extension ConfigurationReader {
                 settings.timeout = settings.timeout + Milliseconds(Int64(latency.value))
                 if settings.timeout >= settings.every {
                     self.sink.report(
-                        .lookLongerThanInterval(settings.timeout, settings.every, at: latency.span, interval: nil)
+                        .timeoutExceedsInterval(settings.timeout, settings.every, at: latency.span, interval: nil)
                     )
                 }
             }
         }
     }
 
-    func loadSensitiveRecovery(_ recovery: inout MappingReader, _ words: inout LoadWords) {
+    func loadSensitiveRecovery(_ recovery: inout MappingReader, _ words: inout LoadSections) {
         recovery.section("load_sensitive_recovery") { section, key in
             self.expect(
                 "graceful_recovery",
@@ -87,10 +87,10 @@ extension ConfigurationReader {
     /// Builds the load rule.
     ///
     /// Queries default to the node exporter metrics of the brokers' hosts.
-    func loadRule(_ words: LoadWords, _ inventory: Inventory) -> LoadRule? {
+    func loadRule(_ words: LoadSections, _ inventory: Inventory) -> LoadRule? {
         if let asker = words.asker, !words.hasSource {
-            let cure = "add 'watch: { load: { url: \"http://prometheus.example.com:9090\" } }'"
-            self.sink.report(.lacking("a source for the load", for: asker, help: cure))
+            let remedy = "add 'watch: { load: { url: \"http://prometheus.example.com:9090\" } }'"
+            self.sink.report(.lacking("a source for the load", for: asker, help: remedy))
         }
         guard let url = words.url else {
             return nil

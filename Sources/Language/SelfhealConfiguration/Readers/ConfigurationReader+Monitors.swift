@@ -45,7 +45,7 @@ struct MonitorEntry {
 final class OwnMonitors {
     var entries: [NodeName: [MonitorEntry]] = [:]
     /// The positions of the Kubernetes monitors.
-    var ofPods: [SourceSpan] = []
+    var podMonitorSpans: [SourceSpan] = []
 }
 
 /// Reads `monitors:`, both per node and global.
@@ -117,7 +117,7 @@ extension ConfigurationReader {
             self.sink.report(.monitorWithoutCondition(method.value, at: method.span))
         }
         if checked.probe.descriptor == .kubernetes {
-            self.ownMonitors.ofPods.append(method.span)
+            self.ownMonitors.podMonitorSpans.append(method.span)
         }
         let usual = Spanned(checked.probe.method, at: method.span)
         return MonitorEntry(
@@ -140,7 +140,7 @@ extension ConfigurationReader {
             self.checkRoles(of: entry, inventory)
         }
         if inventory.kubernetes == nil {
-            for span in self.ownMonitors.ofPods {
+            for span in self.ownMonitors.podMonitorSpans {
                 self.sink.report(.noKubernetes(at: span))
             }
         }
@@ -238,7 +238,7 @@ extension ConfigurationReader {
         let every = entry.every?.value ?? settings.every
         if let timeout = entry.timeout, timeout.value >= every {
             self.sink.report(
-                .lookLongerThanInterval(timeout.value, every, at: timeout.span, interval: entry.every?.span)
+                .timeoutExceedsInterval(timeout.value, every, at: timeout.span, interval: entry.every?.span)
             )
         }
     }
@@ -272,7 +272,7 @@ extension MonitorWord {
     /// Returns `nil` if the node lacks the settings that the monitor needs.
     func monitor(of node: Node, in inventory: Inventory) -> NodeMonitor? {
         switch self {
-        case .socket: return ConfigurationReader.usualMonitor(of: node).map { NodeMonitor(probe: $0) }
+        case .socket: return ConfigurationReader.defaultMonitor(of: node).map { NodeMonitor(probe: $0) }
         case .zookeeper: return node.ports["client"].map { _ in NodeMonitor(probe: .zookeeper(ask: [.srvr])) }
         case .kafka:
             let port = node.ports[node.kafkaPortName(asking: [.metadata])]

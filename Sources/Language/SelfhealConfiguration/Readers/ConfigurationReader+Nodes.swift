@@ -63,7 +63,7 @@ extension ConfigurationReader {
         if placed.isEmpty, !self.sink.diagnostics.hasErrors {
             self.sink.report(.noNodes(at: reader.span, help: help))
         }
-        self.checkThatNodesDiffer(placed)
+        self.checkNodesAreDistinct(placed)
         var inventory = Inventory(
             clusterName: name?.value ?? reader.table.defaultValue(of: "name"),
             clusterID: id?.value ?? "",
@@ -98,13 +98,13 @@ extension ConfigurationReader {
         placed.node.datacenter = reader.text("datacenter")?.value ?? ""
         placed.node.rack = reader.text("rack")?.value ?? ""
         placed.node.isVoter = reader.flag("voter")
-        placed.node.dataFolder = self.remoteFolder("data_dir", &reader)
-        placed.node.logFolder = self.remoteFolder("log_dir", &reader)
+        placed.node.dataDir = self.remoteDirectory("data_dir", &reader)
+        placed.node.logDir = self.remoteDirectory("log_dir", &reader)
         placed.node.labels = self.labels(&reader)
         placed.node.services =
             reader.named("services", "a mapping of services to commands")?.compactMap(self.service) ?? []
         self.readPorts(&reader, list, of: &placed)
-        placed.node.monitor = Self.usualMonitor(of: placed.node)
+        placed.node.monitor = Self.defaultMonitor(of: placed.node)
         if let own = self.monitors(&reader) {
             self.ownMonitors.entries[placed.node.name] = own
         }
@@ -136,12 +136,12 @@ extension ConfigurationReader {
         return text
     }
 
-    private func remoteFolder(_ key: String, _ reader: inout MappingReader) -> String? {
+    private func remoteDirectory(_ key: String, _ reader: inout MappingReader) -> String? {
         guard let text = reader.text(key) else {
             return nil
         }
         guard text.value.hasPrefix("/") else {
-            self.sink.report(.relativeFolder(key, text.value, at: text.span))
+            self.sink.report(.relativeDirectory(key, text.value, at: text.span))
             return nil
         }
         return text.value
@@ -206,7 +206,7 @@ extension ConfigurationReader {
     }
 
     /// Returns the default monitor for a node's roles.
-    static func usualMonitor(of node: Node) -> ProbeSpecification? {
+    static func defaultMonitor(of node: Node) -> ProbeSpecification? {
         if node.has(.zookeeper) {
             return RoleTraits.zookeeper.monitor?.probe
         }
@@ -216,7 +216,7 @@ extension ConfigurationReader {
     // MARK: All nodes
 
     /// Reports nodes that share a name, an address or an id, which Selfheal or the cluster would confuse.
-    private func checkThatNodesDiffer(_ nodes: [PlacedNode]) {
+    private func checkNodesAreDistinct(_ nodes: [PlacedNode]) {
         var names: [NodeName: SourceSpan] = [:]
         var addresses: [String: SourceSpan] = [:]
         var ids: [String: SourceSpan] = [:]

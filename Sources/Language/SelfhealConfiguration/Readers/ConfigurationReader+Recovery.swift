@@ -16,14 +16,14 @@ extension ConfigurationReader {
     /// The checks that `multi_dc_failover` always runs.
     private static let failoverChecks = ["network_connectivity", "data_replication_lag", "consumer_group_state"]
 
-    func recovery(_ root: inout MappingReader, _ site: inout SelfhealConfiguration, _ load: inout LoadWords) {
+    func recovery(_ root: inout MappingReader, _ site: inout SelfhealConfiguration, _ load: inout LoadSections) {
         root.section("recovery") { recovery, _ in
             // These keys can only tighten our own limits.
             if let attempts = recovery.int("max_attempts") {
                 site.watch.startsBeforeRefusing = min(site.watch.startsBeforeRefusing, attempts.value)
             }
             if let delay = recovery.int("initial_delay_seconds") {
-                site.watch.leastCooldown = .seconds(Int64(delay.value))
+                site.watch.minCooldown = .seconds(Int64(delay.value))
             }
             for action in recovery.texts("actions") ?? [] {
                 self.expect(action.value, isWatched: true, for: Spanned("actions", at: action.span), site)
@@ -105,11 +105,11 @@ extension ConfigurationReader {
             ["yaml", "yml"].contains { path.value.split(separator: "/").last == "\(runbook).\($0)" }
         }
         if isWatched, !isThere {
-            let cure = "add 'watch: { runbooks: [runbooks/\(runbook).yaml] }'"
-            self.sink.report(.lacking("the runbook '\(runbook)'", for: key, help: cure))
+            let remedy = "add 'watch: { runbooks: [runbooks/\(runbook).yaml] }'"
+            self.sink.report(.lacking("the runbook '\(runbook)'", for: key, help: remedy))
         } else if !isWatched, isThere {
-            let cure = "it is disabled here, but '\(runbook)' is watched; remove it from 'watch: { runbooks: … }'"
-            self.sink.report(.notKept(key.value, at: key.span, help: cure))
+            let remedy = "it is disabled here, but '\(runbook)' is watched; remove it from 'watch: { runbooks: … }'"
+            self.sink.report(.notKept(key.value, at: key.span, help: remedy))
         }
     }
 

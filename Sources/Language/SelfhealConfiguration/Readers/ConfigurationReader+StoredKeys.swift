@@ -44,7 +44,7 @@ extension ConfigurationReader {
     private func value(_ text: Spanned<String>, of type: ValueType, _ key: String, _ reader: MappingReader) -> JSON? {
         switch type.kind {
         case .text: return .string(text.value)
-        case .path: return .string(self.folders.resolve(text))
+        case .path: return .string(self.directories.resolve(text))
         case .word(let words, let ignoringCase):
             let word = ignoringCase ? text.value.lowercased() : text.value
             guard words.contains(word) else {

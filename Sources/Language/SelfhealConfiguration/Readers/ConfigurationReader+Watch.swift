@@ -20,7 +20,7 @@ extension ConfigurationReader {
     func monitoring(
         _ reader: inout MappingReader,
         _ settings: inout MonitorSettings,
-        _ load: inout LoadWords
+        _ load: inout LoadSections
     ) -> (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) {
         self.skip(UnsupportedKeys.monitoring, &reader)
         let mode = reader.take("high_throughput_mode").flatMap(self.highThroughput)
@@ -40,10 +40,10 @@ extension ConfigurationReader {
         settings.downAfter = retries.map { $0.value + 1 } ?? settings.downAfter
         if let place = timeout, settings.timeout >= settings.every {
             self.sink.report(
-                .lookLongerThanInterval(settings.timeout, settings.every, at: place.span, interval: every?.span)
+                .timeoutExceedsInterval(settings.timeout, settings.every, at: place.span, interval: every?.span)
             )
         }
-        self.patience(mode, &reader, &settings)
+        self.timeLimit(mode, &reader, &settings)
         self.loadAwareThresholds(&reader, &settings, &load)
         return (self.monitors(&reader), reader.texts("vantage") ?? [])
     }
@@ -53,13 +53,13 @@ extension ConfigurationReader {
         _ reader: inout MappingReader,
         _ reachable: Reachable,
         _ settings: inout MonitorSettings,
-        _ load: inout LoadWords
+        _ load: inout LoadSections
     ) -> [Spanned<String>] {
         for channel in reader.texts("channels") ?? [] where !reachable.channels.contains(channel.value) {
             self.sink.report(.unknownWatchChannel(channel.value, known: reachable.channels, at: channel.span))
         }
         reader.section("ask") { ask, _ in
-            settings.askFrom = (ask.texts("from") ?? []).compactMap { self.approver($0, reachable.people) }
+            settings.entryApprovers = (ask.texts("from") ?? []).compactMap { self.approver($0, reachable.people) }
         }
         reader.section("touch") { touch, _ in
             touch.section("together") { together, _ in
@@ -72,7 +72,7 @@ extension ConfigurationReader {
         }
         self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)
-        return (reader.texts("runbooks") ?? []).map { Spanned(self.folders.resolve($0), at: $0.span) }
+        return (reader.texts("runbooks") ?? []).map { Spanned(self.directories.resolve($0), at: $0.span) }
     }
 
     private func approver(_ text: Spanned<String>, _ people: [Person]) -> Approver? {
@@ -81,7 +81,7 @@ extension ConfigurationReader {
             return nil
         }
         if !people.contains(where: { $0.fits(approver) }) {
-            self.sink.report(.nobodyToAsk(approver, people, at: text.span))
+            self.sink.report(.noApprovers(approver, people, at: text.span))
         }
         return approver
     }

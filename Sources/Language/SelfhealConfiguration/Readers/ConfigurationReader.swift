@@ -13,7 +13,7 @@ struct ConfigurationReader {
     let sink: DiagnosticSink
     /// The scalars that came from the environment, and so are not secrets written in a file.
     let expanded: Set<SourceSpan>
-    let folders: LocalDirectories
+    let directories: LocalDirectories
     /// The channels that are in the file but were removed from the tree.
     let channelsLeftOut: [String]
     /// The nodes' requested jump hosts, collected until all hosts are known.
@@ -51,7 +51,7 @@ struct ConfigurationReader {
         self.checkThatProductionHasBrokers(root, environment)
 
         var site = SelfhealConfiguration()
-        site.storeFolder = self.folders.resolve(site.storeFolder)
+        site.storeDirectory = self.directories.resolve(site.storeDirectory)
         site = reader.table.applying(self.storedKeys(&reader), to: site)
         site.settings = self.givenSettings(&reader)
         site.defaults = self.givenDefaults(&reader)
@@ -61,7 +61,7 @@ struct ConfigurationReader {
         let written = root["notifications"]?["channels"]?.mapping?.map(\.key.text) ?? []
         let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut).sorted()
         let reachable = Reachable(people: site.people, channels: names)
-        var load = LoadWords()
+        var load = LoadSections()
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
         reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
         reader.section("watch") { section, _ in
@@ -108,7 +108,7 @@ struct ConfigurationReader {
         for pair in keys.sorted().compactMap({ reader.pair($0) }) {
             let (key, span) = (pair.key.text, pair.key.span)
             if UnsupportedKeys.harmless.contains(key) || pair.value["enabled"]?.scalar?.text == "false" {
-                self.sink.report(.notActedUpon(key, at: span))
+                self.sink.report(.unsupportedKey(key, at: span))
             } else {
                 let instead = UnsupportedKeys.instead[key].map { "\($0); " } ?? ""
                 self.sink.report(.notKept(key, at: span, help: "\(instead)remove it, or add 'enabled: false' to it"))
@@ -137,8 +137,8 @@ struct ConfigurationReader {
             }
             security.section("sasl") { sasl, key in
                 if sasl.flag("enabled"), kafka?.login == nil {
-                    let cure = "add 'kafka: { sasl: { mechanism: SCRAM-SHA-512, user: …, password: … } }'"
-                    self.sink.report(.lacking("a user and a password", for: key, help: cure))
+                    let remedy = "add 'kafka: { sasl: { mechanism: SCRAM-SHA-512, user: …, password: … } }'"
+                    self.sink.report(.lacking("a user and a password", for: key, help: remedy))
                 }
             }
         }

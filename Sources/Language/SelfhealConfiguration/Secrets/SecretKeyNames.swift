@@ -29,13 +29,13 @@ enum SecretKeyNames {
     }
 
     /// Returns the file for use in messages, with every character of a secret masked.
-    static func covering(_ document: YAMLDocument) -> SourceFile {
-        self.covering(document.file, with: document.root.map { [$0] } ?? [], isBroken: document.diagnostics.hasErrors)
+    static func masking(_ document: YAMLDocument) -> SourceFile {
+        self.masking(document.file, with: document.root.map { [$0] } ?? [], isBroken: document.diagnostics.hasErrors)
     }
 
     /// Masks the secrets in a file from which `roots` were parsed.
-    static func covering(_ file: SourceFile, with roots: [YAMLNode], isBroken: Bool) -> SourceFile {
-        var ranges = isBroken ? self.restsOfLines(in: file.utf8) : []
+    static func masking(_ file: SourceFile, with roots: [YAMLNode], isBroken: Bool) -> SourceFile {
+        var ranges = isBroken ? self.secretLineTails(in: file.utf8) : []
         for root in roots {
             var spans: [SourceSpan] = []
             self.collect(root, at: [], into: &spans)
@@ -55,14 +55,14 @@ enum SecretKeyNames {
 
     /// Returns the file's YAML diagnostics, without quoting a password that was mistaken for an alias.
     static func diagnostics(of document: YAMLDocument, in file: SourceFile? = nil) -> [Diagnostic] {
-        let secrets = document.diagnostics.hasErrors ? self.restsOfLines(in: (file ?? document.file).utf8) : []
+        let secrets = document.diagnostics.hasErrors ? self.secretLineTails(in: (file ?? document.file).utf8) : []
         return document.diagnostics.map { diagnostic in
             guard diagnostic.code.number == 18, secrets.contains(where: { $0.contains(diagnostic.span.start.offset) })
             else {
                 return diagnostic
             }
             var covered = diagnostic
-            (covered.message, covered.slip) = (
+            (covered.message, covered.typo) = (
                 "a value that begins with '*' is an alias, and no anchor with this name is defined before it", nil
             )
             covered.help = "put a secret that begins with '*' in quotes"
@@ -73,7 +73,7 @@ enum SecretKeyNames {
     /// Returns the rest of each line after a secret's key.
     ///
     /// This is used for invalid YAML, whose tree is incomplete.
-    private static func restsOfLines(in bytes: [UInt8]) -> [Range<Int>] {
+    private static func secretLineTails(in bytes: [UInt8]) -> [Range<Int>] {
         bytes.split(separator: UInt8(ascii: "\n")).compactMap { line in
             let key = line.split(omittingEmptySubsequences: false, whereSeparator: ":=".utf8.contains).dropLast().first
             {

@@ -68,7 +68,7 @@ extension Daemon {
             return
         }
         self.log(notice)
-        self.metrics.told()
+        self.metrics.notified()
         self.record(await self.engine.announce(notice, on: channels))
     }
 }

@@ -16,14 +16,14 @@ extension Daemon {
     func start(_ launch: Launch) async {
         let name = launch.plan.runbook
         let subject = launch.subject
-        let run = self.surroundings.nextRun()
+        let run = self.dependencies.nextRun()
         let configuration = self.engine.configuration
         let binding = RunBinding(
             run: run,
             plan: launch.plan,
             parameters: launch.parameters,
             inventory: configuration.inventory,
-            requestedBy: Engine.watchName,
+            requestedBy: Engine.daemonName,
             requesterMayApprove: configuration.requesterMayApprove
         )
         let isFounded = Atomic(false)
@@ -65,18 +65,21 @@ extension Daemon {
     ///
     /// The requester of a manual run follows its progress.
     @discardableResult
-    func drive(_ run: RunID, of runbook: String, for handed: ManualRun? = nil) async -> Result<RunOutcome, EngineError>
-    {
+    func drive(
+        _ run: RunID,
+        of runbook: String,
+        for manualRuns: ManualRun? = nil
+    ) async -> Result<RunOutcome, EngineError> {
         let observer = self.observer(of: run, runbook)
         do {
             let outcome = try await self.engine.drive(
                 run,
-                observer: handed.map { CombinedObserver(first: observer, second: $0.follower) } ?? observer,
-                despiteDoubt: handed?.isAnyway ?? false,
+                observer: manualRuns.map { CombinedObserver(first: observer, second: $0.follower) } ?? observer,
+                despiteDoubt: manualRuns?.isAnyway ?? false,
                 waitsForLock: self.waits(of: run)
             )
             await self.ended(run, of: runbook, outcome)
-            if handed == nil {
+            if manualRuns == nil {
                 await self.reportFailure(of: run, runbook, observer)
             }
             return .success(outcome)
@@ -98,13 +101,13 @@ extension Daemon {
         } else {
             return
         }
-        await self.tell(MonitorNotice(severity: .critical, runbook: runbook, message: message))
+        await self.notify(MonitorNotice(severity: .critical, runbook: runbook, message: message))
     }
 
     private func observer(of run: RunID, _ runbook: String) -> GateWatcher {
         self.metrics.expectRuns(of: runbook)
         return GateWatcher(
-            base: self.surroundings.observer(run),
+            base: self.dependencies.observer(run),
             metrics: self.metrics,
             changed: self.waits(of: run),
             doubted: { self.inbox.yield(.doubted(run)) },
@@ -113,7 +116,7 @@ extension Daemon {
     }
 
     /// Notifies operators that a run waits in doubt, because none of its own steps can do so.
-    func tellOfDoubts(of run: RunID) async {
+    func notifyOfDoubts(of run: RunID) async {
         guard let doubt = await self.engine.openDoubts(of: run).first else {
             return
         }
@@ -122,7 +125,7 @@ extension Daemon {
             "Run \(run) needs an operator: the result of '\(doubt.step)'\(place) is in doubt "
             + "(\(doubt.reason)). Check whether the command took effect, then record that with 'selfheal "
             + "settle \(run) \(doubt.step)'."
-        self.inbox.yield(.event(.runDoubts(run, message, at: self.now)))
+        self.inbox.yield(.event(.runInDoubt(run, message, at: self.now)))
     }
 
     /// Returns a callback that reports when a run starts and stops waiting for operators or a lock.
@@ -142,7 +145,7 @@ extension Daemon {
         self.metrics.ended(runbook, nil)
         self.log(.error, "run_stopped", "run \(run) was interrupted: \(reason.message)", self.about(run.text))
         self.inbox.yield(.event(.runEnded(run, nil, at: self.now)))
-        await self.tell(
+        await self.notify(
             MonitorNotice(
                 severity: .critical,
                 runbook: nil,

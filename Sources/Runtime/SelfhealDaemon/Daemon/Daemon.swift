@@ -116,39 +116,39 @@ package struct Daemon: Sendable {
     private static let inboxLimit = 100_000
 
     let engine: Engine
-    let surroundings: Dependencies
+    let dependencies: Dependencies
     let inbox: AsyncStream<Input>.Continuation
     private let inputs: AsyncStream<Input>
-    let pulse = DaemonHealth()
+    let daemonHealth = DaemonHealth()
     let metrics: DaemonMetrics
     let current: CurrentRunbooks
     let times = ProbeTimeouts()
     let throttle = NoticeThrottle()
-    let tray = ProbeResultBatcher()
+    let batcher = ProbeResultBatcher()
     let answers = SharedAnswers()
     /// The manual runs that have not started yet.
-    let handed = ManualRunQueue()
+    let manualRuns = ManualRunQueue()
 
-    package init(engine: Engine, runbooks: [Runbook], surroundings: Dependencies) {
+    package init(engine: Engine, runbooks: [Runbook], dependencies: Dependencies) {
         self.engine = engine
         let inventory = engine.configuration.inventory
         let settings = engine.configuration.watch
         self.metrics = DaemonMetrics(inventory: inventory)
         self.metrics.expect(runbooks.map(\.plan), in: inventory, channels: engine.configuration.channels.map(\.name))
         self.current = CurrentRunbooks(runbooks, inventory, settings)
-        self.surroundings = surroundings
+        self.dependencies = dependencies
         (self.inputs, self.inbox) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.inboxLimit))
     }
 
     /// The time at which the last round of probes completed.
     package var lastRound: Instant? {
-        self.pulse.now.lastRound
+        self.daemonHealth.now.lastRound
     }
 
     /// Monitors the cluster until the task is cancelled.
     package func run() async throws {
         let settings = self.engine.configuration.watch
-        try await self.engine.forgetAlerts(olderThan: Self.alertMemory)
+        try await self.engine.pruneAlerts(olderThan: Self.alertMemory)
         let loss = try await self.engine.compareNodes()
         let waiting = try await self.engine.waitingAlerts()
         let plans = self.current.watched.map(\.plan)
@@ -169,15 +169,15 @@ package struct Daemon: Sendable {
         let unfinished = try await self.engine.unfinished()
         let now = self.now
         let isFrozen = try await self.engine.freeze() != nil
-        self.pulse.update { reading in
+        self.daemonHealth.update { reading in
             reading.handled = now
-            reading.looked = now
+            reading.healthChecked = now
             reading.isFrozen = isFrozen
         }
-        let door = try await self.openDoor(self.desk)
+        let listener = try await self.openListener(self.httpRoutes)
         await withDiscardingTaskGroup { work in
             if let loss {
-                work.addTask { await self.tell(Self.notice(of: loss)) }
+                work.addTask { await self.notify(Self.notice(of: loss)) }
             }
             for summary in unfinished where summary.state != RunState.stopped.rawValue {
                 self.log(
@@ -189,30 +189,30 @@ package struct Daemon: Sendable {
                 work.addTask { await self.drive(RunID(summary.id), of: summary.runbook) }
             }
             work.addTask { await self.beat() }
-            work.addTask { await self.pulse.boundFirstLooks() }
-            work.addTask { await self.tidyUp() }
+            work.addTask { await self.daemonHealth.timeOutFirstProbes() }
+            work.addTask { await self.pruneOldRuns() }
             work.addTask { await self.readLoad() }
             work.addTask { await self.engine.prepareLocalCommands() }
-            if let door {
-                work.addTask { await self.attend(door) }
+            if let listener {
+                work.addTask { await self.keepListening(listener) }
             }
             var alarm = Alarm(inbox: self.inbox, clock: self.engine.clock)
-            var eyes = self.eyes
+            var probeSources = self.probeSources
             self.inbox.yield(.event(.began(at: self.now)))
             for await input in self.inputs {
                 switch input {
                 case .hand(let run):
-                    self.handed.add(run)
+                    self.manualRuns.add(run)
                     for effect in machine.handle(run.event(at: self.now)) {
-                        self.follow(effect, eyes, &work)
+                        self.follow(effect, probeSources, &work)
                     }
                 case .event(let event):
                     if case .clockReached = event {
-                        alarm.rang()
+                        alarm.didFire()
                     }
                     let effects = machine.handle(event)
                     for effect in effects {
-                        self.follow(effect, eyes, &work)
+                        self.follow(effect, probeSources, &work)
                     }
                     if case .alerted(let alerts, _) = event {
                         self.leaveWaiting(alerts, but: effects)
@@ -221,13 +221,13 @@ package struct Daemon: Sendable {
                     self.note(event, machine)
                 case .reload(let configuration, let runbooks):
                     let effects = await self.reconfigure(&machine, configuration, runbooks)
-                    eyes = self.eyes
+                    probeSources = self.probeSources
                     for effect in effects {
-                        self.follow(effect, eyes, &work)
+                        self.follow(effect, probeSources, &work)
                     }
                     alarm.set(machine.wakeAt)
                 case .report(let notice, let failed): work.addTask { await self.send(notice, avoiding: failed) }
-                case .doubted(let run): work.addTask { await self.tellOfDoubts(of: run) }
+                case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
                 case .why(let runbook, let asker): asker.resume(returning: self.explain(machine, runbook))
                 }
@@ -242,58 +242,58 @@ package struct Daemon: Sendable {
 
     // MARK: External interfaces
 
-    private var desk: HTTPRoutes? {
+    private var httpRoutes: HTTPRoutes? {
         self.engine.configuration.http.map { _ in
             HTTPRoutes(
                 engine: self.engine,
                 current: self.current,
                 metrics: self.metrics,
-                pulse: self.pulse,
+                daemonHealth: self.daemonHealth,
                 send: { [inbox = self.inbox] in inbox.yield(.event($0)) },
                 log: { self.log(.error, $0, $1, $2) },
                 report: { self.report($0, on: $1) },
-                nextIdentifier: { [surroundings = self.surroundings] in surroundings.nextRun().text }
+                nextIdentifier: { [dependencies = self.dependencies] in dependencies.nextRun().text }
             )
         }
     }
 
     /// Smaller clock adjustments are routine and are ignored.
-    private static let leastJump = Milliseconds.seconds(30)
+    private static let minClockJump = Milliseconds.seconds(30)
 
     /// Gives the monitor an event every second, and pings the service manager's watchdog when it has been handled.
     private func beat() async {
-        let manager = self.surroundings.manager
-        let pulse = self.pulse
+        let manager = self.dependencies.manager
+        let daemonHealth = self.daemonHealth
         var isReady = false
-        var files = FileState(self.surroundings.source.map { $0.loaded ?? $0.state() } ?? "")
+        var files = FileState(self.dependencies.source.map { $0.loaded ?? $0.state() } ?? "")
         var mark = MonitorCheckpoint()
         var knownOffset = Milliseconds.zero
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(500), clock: .continuous)
-            if let source = self.surroundings.source, files.hasSettled(source.state()) {
+            if let source = self.dependencies.source, files.hasSettled(source.state()) {
                 await self.reload()
                 files.adopt(source.state())
             }
             let offset = self.engine.clock.offset
-            if abs(offset.count - knownOffset.count) > Self.leastJump.count {
+            if abs(offset.count - knownOffset.count) > Self.minClockJump.count {
                 knownOffset = offset
                 self.inbox.yield(.event(.clockWasSet(ahead: offset, at: self.now)))
             }
             self.inbox.yield(.event(.clockReached(at: self.now)))
-            guard await !self.givesUp() else {
+            guard await !self.exitIfStoreFailed() else {
                 return
             }
             await self.leave(&mark)
             let settings = self.engine.configuration.watch
             let nodes = self.engine.configuration.inventory.nodes.count { $0.monitor != nil }
             let staleAfter = settings.lifetime(watching: self.engine.configuration.inventory)
-            let trouble = pulse.now.trouble(at: self.now, nodes: nodes, staleAfter: staleAfter)
-            if trouble == nil, !isReady {
+            let healthProblem = daemonHealth.now.healthProblem(at: self.now, nodes: nodes, staleAfter: staleAfter)
+            if healthProblem == nil, !isReady {
                 isReady = true
-                manager.say("READY=1\nSTATUS=watching \(nodes.counted("node"))")
+                manager.send("READY=1\nSTATUS=watching \(nodes.counted("node"))")
             }
-            if trouble == nil {
-                manager.say("WATCHDOG=1")
+            if healthProblem == nil {
+                manager.send("WATCHDOG=1")
             }
         }
     }
@@ -302,7 +302,7 @@ package struct Daemon: Sendable {
     ///
     /// An invalid one changes nothing, and operators are notified.
     private func reload() async {
-        guard let source = self.surroundings.source else {
+        guard let source = self.dependencies.source else {
             return
         }
         do {
@@ -335,7 +335,7 @@ package struct Daemon: Sendable {
             Task { await self.keep(reason) }
             return []
         }
-        self.surroundings.source?.adopted(configuration)
+        self.dependencies.source?.adopted(configuration)
         self.current.change(runbooks, configuration.inventory, configuration.watch)
         self.metrics.watch(configuration.inventory)
         self.metrics.expect(
@@ -348,8 +348,8 @@ package struct Daemon: Sendable {
         self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
         // Check for lost nodes before any trigger is evaluated on the remaining ones.
         let freezing = await self.compareNodes().map { freeze in
-            self.pulse.update { $0.isFrozen = true }
-            return machine.handle(.froze(freeze, at: self.now)) + [.tell(Self.notice(of: freeze))]
+            self.daemonHealth.update { $0.isFrozen = true }
+            return machine.handle(.froze(freeze, at: self.now)) + [.notify(Self.notice(of: freeze))]
         }
         return (freezing ?? [])
             + machine.reconfigure(
@@ -363,18 +363,18 @@ package struct Daemon: Sendable {
 
     private func note(_ event: MonitorEvent, _ machine: MonitorMachine) {
         let now = self.now
-        self.pulse.update { reading in
+        self.daemonHealth.update { reading in
             reading.handled = now
             reading.waitingAlerts = machine.waitingAlerts
             reading.crowdedRunbooks = machine.crowdedRunbooks
-            reading.blindness = machine.blindness
-            reading.hasSeenAll = machine.hasSeenAll
-            reading.hadSeenAll = reading.hadSeenAll || machine.hasSeenAll
+            reading.connectivityProblem = machine.connectivityProblem
+            reading.hasProbedAllNodes = machine.hasProbedAllNodes
+            reading.hasProbedAllSinceStart = reading.hasProbedAllSinceStart || machine.hasProbedAllNodes
             reading.timesHandled = machine.timesHandled
             reading.lastRound = machine.lastRound
             switch event {
             case .alerted(let alerts, _): reading.arriving -= alerts.count
-            case .looked: reading.looked = now
+            case .healthChecked: reading.healthChecked = now
             case .froze: reading.isFrozen = true
             case .thawed: reading.isFrozen = false
             case .clockReached:
@@ -383,7 +383,7 @@ package struct Daemon: Sendable {
             default: break
             }
         }
-        if case .looked(let reports, _, _) = event {
+        if case .healthChecked(let reports, _, _) = event {
             for report in reports {
                 if let node = report.target, let health = machine.health(of: node) {
                     self.metrics.isNow(node, health)
@@ -398,31 +398,34 @@ package struct Daemon: Sendable {
 
     // MARK: Effects
 
-    private func follow(_ effect: MonitorEffect, _ eyes: ProbeSources, _ work: inout DiscardingTaskGroup) {
+    private func follow(_ effect: MonitorEffect, _ probeSources: ProbeSources, _ work: inout DiscardingTaskGroup) {
         switch effect {
-        case .look(let node, let monitor):
-            work.addTask(executorPreference: eyes.executor) { await self.look(at: node, by: monitor, eyes) }
+        case .healthCheck(let node, let monitor):
+            work.addTask(executorPreference: probeSources.executor) {
+                await self.healthCheck(at: node, by: monitor, probeSources)
+            }
         // Start immediately, so that the run is persisted without waiting for another thread.
         case .start(let launch): work.addImmediateTask { await self.start(launch) }
-        case .carryOut(let run):
-            if let handed = self.handed.take(run) {
-                work.addTask { await self.carryOut(handed) }
+        case .execute(let run):
+            if let manualRuns = self.manualRuns.take(run) {
+                work.addTask { await self.execute(manualRuns) }
             }
-        case .decline(let run, let reason): self.handed.take(run)?.decline(reason)
-        case .accept(let wishes):
+        case .decline(let run, let reason): self.manualRuns.take(run)?.decline(reason)
+        case .accept(let runRequests):
             // Update this before handling anything else, so that pending occurrences do not count as handled.
-            self.pulse.update { reading in
+            self.daemonHealth.update { reading in
                 reading.timesArriving += 1
-                reading.arriving += wishes.count
+                reading.arriving += runRequests.count
             }
-            work.addTask { await self.accept(wishes) }
+            work.addTask { await self.accept(runRequests) }
         case .answer(let alerts, let text): work.addTask { await self.answer { try await $0.answer(alerts, text) } }
-        case .tell(let notice): work.addTask { await self.tell(notice) }
+        case .notify(let notice): work.addTask { await self.notify(notice) }
         case .note(let note):
             self.log(note)
             self.metrics.noted(note)
             switch note {
-            case .cleared(let run, let what): work.addTask { _ = await self.engine.tellCleared(run, what: what) }
+            case .cleared(let run, let what):
+                work.addTask { _ = await self.engine.notifyTriggerCleared(run, what: what) }
             case .withdrawn(let run, let reason): work.addTask { await self.withdraw(run, because: reason) }
             case .expired(let alerts, _, _): work.addTask { await self.answer { try await $0.expire(alerts) } }
             default: break
@@ -485,14 +488,14 @@ package struct Daemon: Sendable {
         self.log(.warning, "notice", notice.message, notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? [])
     }
 
-    func tell(_ notice: MonitorNotice) async {
+    func notify(_ notice: MonitorNotice) async {
         self.log(notice)
         await self.deliver(notice)
     }
 
     /// Sends operators a notice that has already been logged.
     private func deliver(_ notice: MonitorNotice) async {
-        self.metrics.told()
+        self.metrics.notified()
         let channels = self.engine.configuration.watch.channels
         let failures = await self.engine.announce(notice, on: channels)
         self.record(failures)

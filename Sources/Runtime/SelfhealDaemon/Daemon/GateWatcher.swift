@@ -58,7 +58,7 @@ final class GateWatcher: RunObserver {
     }
 
     func happened(_ event: RunEvent, in run: RunID) {
-        if case .told(let notice, let deliveries, _) = event {
+        if case .notified(let notice, let deliveries, _) = event {
             if !notice.isApprovalRequest {
                 self.state.withLock { $0.hasNotified = deliveries.contains { $0.failure == nil } }
             }
@@ -93,7 +93,7 @@ final class GateWatcher: RunObserver {
         case .note(.left(_, let outcome, _)) where outcome == .timedOut: self.state.withLock { $0.hasNotified = false }
         case .finish(let outcome, let reason) where outcome == .failed || outcome == .escalated:
             self.state.withLock { $0.failure = (outcome, reason) }
-        case .act(let act) where act.effectClass.changesTheWorld:
+        case .act(let act) where act.effectClass.isMutating:
             self.state.withLock { $0.acts[act.effect] = act }
             self.metrics.attempted(act.effectClass, on: act.target)
         default: break

@@ -9,7 +9,7 @@ import Synchronization
 
 /// The adaptive probe timeouts, if the configuration allows longer ones for slow nodes.
 final class ProbeTimeouts: Sendable {
-    private let patience = Mutex(AdaptiveTimeout())
+    private let timeLimit = Mutex(AdaptiveTimeout())
 
     /// Returns `nil` if adaptive timeouts are disabled.
     func time(
@@ -18,7 +18,7 @@ final class ProbeTimeouts: Sendable {
         in inventory: Inventory,
         _ settings: MonitorSettings
     ) -> Milliseconds? {
-        guard let longest = settings.longestTimeout,
+        guard let longest = settings.maxTimeout,
             let monitor = inventory[name]?.allMonitors.first(where: { $0.name == monitor })
         else {
             return nil
@@ -26,23 +26,23 @@ final class ProbeTimeouts: Sendable {
         let least = monitor.timeout ?? settings.timeout
         // A monitor with a shorter interval gets a shorter timeout.
         let most = min(longest, Milliseconds(settings.interval(of: monitor).count * 4 / 5))
-        return self.patience.withLock { $0.time(for: name, by: monitor.name, least: least, most: max(least, most)) }
+        return self.timeLimit.withLock { $0.time(for: name, by: monitor.name, least: least, most: max(least, most)) }
     }
 
     func learn(from report: ProbeReport, by monitor: String, after time: Duration, _ settings: MonitorSettings) {
-        guard settings.longestTimeout != nil, let node = report.target else {
+        guard settings.maxTimeout != nil, let node = report.target else {
             return
         }
-        self.patience.withLock { patience in
+        self.timeLimit.withLock { timeLimit in
             if report.facts["answered"] == nil {
-                patience.missed(node, by: monitor)
+                timeLimit.missed(node, by: monitor)
             } else {
-                patience.heard(node, by: monitor, after: Milliseconds(time))
+                timeLimit.heard(node, by: monitor, after: Milliseconds(time))
             }
         }
     }
 
     func keep(_ inventory: Inventory) {
-        self.patience.withLock { $0.keep(Set(inventory.nodes.map(\.name))) }
+        self.timeLimit.withLock { $0.keep(Set(inventory.nodes.map(\.name))) }
     }
 }

@@ -28,7 +28,7 @@ struct SharingProber: ProbeRunner {
         await self.base.observe(nodes, in: inventory)
     }
 
-    func look(
+    func healthCheck(
         at target: NodeName,
         by name: String,
         in inventory: Inventory,
@@ -37,7 +37,7 @@ struct SharingProber: ProbeRunner {
         guard let node = inventory[target], let monitor = node.allMonitors.first(where: { $0.name == name }),
             monitor.mayShare(with: node.allMonitors, in: inventory), let question = monitor.question(about: node)
         else {
-            return await self.base.look(at: target, by: name, in: inventory, within: time)
+            return await self.base.healthCheck(at: target, by: name, in: inventory, within: time)
         }
         var order = ProbeRequest(
             question: question,

@@ -20,7 +20,7 @@ package struct SystemdNotifier: Sendable {
 
     /// Sends a state such as `READY=1` or `WATCHDOG=1`, and returns whether it was accepted.
     @discardableResult
-    package func say(_ state: String) -> Bool {
+    package func send(_ state: String) -> Bool {
         guard let path = self.path else {
             return false
         }

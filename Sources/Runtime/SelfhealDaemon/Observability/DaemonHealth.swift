@@ -10,20 +10,20 @@ final class DaemonHealth: Sendable {
     struct Reading: Hashable, Sendable {
         /// The times of the last handled event and the last probe result.
         var handled = Instant(milliseconds: 0)
-        var looked = Instant(milliseconds: 0)
+        var healthChecked = Instant(milliseconds: 0)
         /// The time at which the last round of probes completed.
         var lastRound: Instant?
         var waitingAlerts = 0
         var crowdedRunbooks: [String] = []
         /// The reason that our own connectivity is suspect, or `nil`.
-        var blindness: String?
+        var connectivityProblem: String?
         /// The alerts that were received but have not reached the monitor yet.
         var arriving = 0
         /// The time up to which cron occurrences were handled, and the number that are still being stored.
         var timesHandled = Instant(milliseconds: 0)
         var timesArriving = 0
         /// The reason that new connections are not accepted, or `nil`.
-        var deafness: String?
+        var listenerProblem: String?
         /// The reason that the daemon is about to exit, or `nil`.
         var failure: String?
         /// The condition state to persist across a restart.
@@ -31,47 +31,48 @@ final class DaemonHealth: Sendable {
         /// The latest decisions for each runbook.
         var decisions: [String: [Decision]] = [:]
         var isFrozen = false
-        var hasSeenAll = false
+        var hasProbedAllNodes = false
         /// Whether all nodes have been probed since startup.
         ///
         /// Nodes that are added later cause no further waiting.
-        var hadSeenAll = false
+        var hasProbedAllSinceStart = false
     }
 
     /// The timeout for the first probes, which is far longer than they take when expedited.
-    private static let firstLooksPatience = Duration.seconds(60)
+    private static let firstProbesTimeout = Duration.seconds(60)
 
     private let reading = Mutex(Reading())
-    private let firstLooks = Latch()
+    private let firstProbes = Latch()
 
     var now: Reading {
         self.reading.withLock { $0 }
     }
 
     func update(_ body: (inout Reading) -> Void) {
-        let haveFirstLooksEnded = self.reading.withLock { reading in
-            let hadSeenAll = reading.hadSeenAll
+        let haveFirstProbesEnded = self.reading.withLock { reading in
+            let hasProbedAllSinceStart = reading.hasProbedAllSinceStart
             body(&reading)
-            return reading.hadSeenAll && !hadSeenAll
+            return reading.hasProbedAllSinceStart && !hasProbedAllSinceStart
         }
-        if haveFirstLooksEnded {
-            self.firstLooks.open()
+        if haveFirstProbesEnded {
+            self.firstProbes.open()
         }
     }
 
     /// Ends the wait for the first probes after a timeout.
-    func boundFirstLooks() async {
-        try? await Task.sleep(for: Self.firstLooksPatience, clock: .continuous)
-        self.firstLooks.open()
+    func timeOutFirstProbes() async {
+        try? await Task.sleep(for: Self.firstProbesTimeout, clock: .continuous)
+        self.firstProbes.open()
     }
 
     /// Returns the reason that our own connectivity is suspect, or `nil`.
     ///
     /// Right after startup it waits for the first probes.
-    func blindness() async -> String? {
-        await self.firstLooks.wait()
+    func connectivityProblem() async -> String? {
+        await self.firstProbes.wait()
         return self.reading.withLock { reading in
-            reading.hadSeenAll ? reading.blindness : "some nodes have not been probed since the daemon started"
+            reading.hasProbedAllSinceStart
+                ? reading.connectivityProblem : "some nodes have not been probed since the daemon started"
         }
     }
 
@@ -91,19 +92,19 @@ final class DaemonHealth: Sendable {
 
 extension DaemonHealth.Reading {
     /// The monitor gets an event every second, so this much inactivity means that it is stuck.
-    private static let patience = Milliseconds.seconds(10)
+    private static let timeLimit = Milliseconds.seconds(10)
 
     /// Returns the reason that the daemon is unhealthy, or `nil`.
-    func trouble(at moment: Instant, nodes: Int, staleAfter: Milliseconds) -> String? {
+    func healthProblem(at moment: Instant, nodes: Int, staleAfter: Milliseconds) -> String? {
         if let failure = self.failure {
             return failure
         }
         let idle = moment.elapsed(since: self.handled)
-        guard idle < Self.patience else {
+        guard idle < Self.timeLimit else {
             return "the daemon has made no progress for \(idle.rounded)"
         }
-        let unseen = moment.elapsed(since: self.looked)
-        guard nodes == 0 || unseen < staleAfter + Self.patience else {
+        let unseen = moment.elapsed(since: self.healthChecked)
+        guard nodes == 0 || unseen < staleAfter + Self.timeLimit else {
             return "no probe has completed for \(unseen.rounded)"
         }
         return nil

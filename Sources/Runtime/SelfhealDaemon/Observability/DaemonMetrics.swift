@@ -26,7 +26,7 @@ package final class DaemonMetrics: Sendable {
         }
     }
 
-    private struct Looks {
+    private struct HealthCheckCounts {
         let type: String
         let method: String
         var counts = [Int](repeating: 0, count: DaemonMetrics.bounds.count + 1)
@@ -52,7 +52,7 @@ package final class DaemonMetrics: Sendable {
         var types: [String: String] = [:]
         /// The monitors, sorted by node and then by name.
         var monitors: [Monitor] = []
-        var looks: [Monitor: Looks] = [:]
+        var healthChecks: [Monitor: HealthCheckCounts] = [:]
         var health: [String: HealthModel.Health] = [:]
         var attempts: [Recovery: Int] = [:]
         var successes: [Recovery: Int] = [:]
@@ -91,17 +91,17 @@ package final class DaemonMetrics: Sendable {
     func watch(_ inventory: Inventory) {
         let watched = inventory.nodes.filter { !$0.allMonitors.isEmpty }
         self.state.withLock { state in
-            var looks: [Monitor: Looks] = [:]
+            var healthChecks: [Monitor: HealthCheckCounts] = [:]
             for node in watched {
                 for monitor in node.allMonitors {
                     let key = Monitor(node: node.name.text, name: monitor.name)
-                    let new = Looks(type: node.roles.first ?? "node", method: monitor.title)
-                    let old = state.looks[key]
-                    looks[key] = old?.type == new.type && old?.method == new.method ? old : new
+                    let new = HealthCheckCounts(type: node.roles.first ?? "node", method: monitor.title)
+                    let old = state.healthChecks[key]
+                    healthChecks[key] = old?.type == new.type && old?.method == new.method ? old : new
                 }
             }
-            state.looks = looks
-            state.monitors = looks.keys.sorted()
+            state.healthChecks = healthChecks
+            state.monitors = healthChecks.keys.sorted()
             state.nodes = watched.map(\.name.text).sorted()
             let types = watched.map { ($0.name.text, $0.roles.first ?? "node") }
             state.types = Dictionary(types) { first, _ in first }
@@ -115,7 +115,7 @@ package final class DaemonMetrics: Sendable {
             self.expectRuns(of: plan.runbook)
         }
         let effects = Set(plans.flatMap(\.states).compactMap { $0.state.action.acting?.effect }).filter(
-            \.changesTheWorld
+            \.isMutating
         )
         self.state.withLock { state in
             for effect in effects {
@@ -145,9 +145,9 @@ package final class DaemonMetrics: Sendable {
         self.state.withLock { $0.failedDeliveries[channel, default: 0] += 1 }
     }
 
-    func looked(at node: NodeName, by monitor: String, for seconds: Double) {
+    func healthChecked(at node: NodeName, by monitor: String, for seconds: Double) {
         let key = Monitor(node: node.text, name: monitor)
-        self.state.withLock { $0.looks[key]?.add(seconds) }
+        self.state.withLock { $0.healthChecks[key]?.add(seconds) }
     }
 
     func isNow(_ node: NodeName, _ health: HealthModel.Health) {
@@ -195,7 +195,7 @@ package final class DaemonMetrics: Sendable {
         self.state.withLock { $0.closings += 1 }
     }
 
-    func told() {
+    func notified() {
         self.state.withLock { $0.notices += 1 }
     }
 
@@ -216,15 +216,17 @@ package final class DaemonMetrics: Sendable {
         var page = Page()
         page.begin("kafka_healing_health_checks_total", "counter", "Completed health checks.")
         for monitor in state.monitors {
-            if let looks = state.looks[monitor] {
-                let labels = [("node_id", monitor.node), ("node_type", looks.type), ("method", looks.method)]
-                page.sample("kafka_healing_health_checks_total", labels, Double(looks.counts.reduce(0, +)))
+            if let healthChecks = state.healthChecks[monitor] {
+                let labels = [
+                    ("node_id", monitor.node), ("node_type", healthChecks.type), ("method", healthChecks.method),
+                ]
+                page.sample("kafka_healing_health_checks_total", labels, Double(healthChecks.counts.reduce(0, +)))
             }
         }
         page.begin("kafka_healing_health_check_duration_seconds", "histogram", "The duration of health checks.")
         for monitor in state.monitors {
-            if let looks = state.looks[monitor] {
-                Self.histogram(looks, [("node_id", monitor.node), ("method", looks.method)], &page)
+            if let healthChecks = state.healthChecks[monitor] {
+                Self.histogram(healthChecks, [("node_id", monitor.node), ("method", healthChecks.method)], &page)
             }
         }
         page.begin(
@@ -323,14 +325,14 @@ package final class DaemonMetrics: Sendable {
         }
     }
 
-    private static func histogram(_ looks: Looks, _ labels: [(String, String)], _ page: inout Page) {
+    private static func histogram(_ healthChecks: HealthCheckCounts, _ labels: [(String, String)], _ page: inout Page) {
         let name = "kafka_healing_health_check_duration_seconds"
         var sum = 0
-        for (bound, count) in zip(self.bounds.map { Page.number($0) } + ["+Inf"], looks.counts) {
+        for (bound, count) in zip(self.bounds.map { Page.number($0) } + ["+Inf"], healthChecks.counts) {
             sum += count
             page.sample("\(name)_bucket", labels + [("le", bound)], Double(sum))
         }
-        page.sample("\(name)_sum", labels, looks.seconds)
+        page.sample("\(name)_sum", labels, healthChecks.seconds)
         page.sample("\(name)_count", labels, Double(sum))
     }
 

@@ -33,7 +33,7 @@ package final class LogBuffer: Sendable {
 
     private struct State {
         /// The entries that are not formatted yet.
-        var unworded: [@Sendable () -> [LogEntry]] = []
+        var unformatted: [@Sendable () -> [LogEntry]] = []
         /// A ring buffer, in which `next` is the write index once it is full.
         var newest: [LogEntry] = []
         var next = 0
@@ -69,26 +69,26 @@ package final class LogBuffer: Sendable {
     /// Adds entries that another thread formats shortly afterwards.
     package func add(_ words: @escaping @Sendable () -> [LogEntry]) {
         let (mustWrite, isFull) = self.state.withLock { state in
-            state.unworded.append(words)
+            state.unformatted.append(words)
             defer { state.isWriting = true }
-            return (!state.isWriting, state.unworded.count >= self.limits.backlog)
+            return (!state.isWriting, state.unformatted.count >= self.limits.backlog)
         }
         if mustWrite {
             self.queue.asyncAfter(deadline: .now() + Self.pause) { self.drain() }
         }
         if isFull {
             // The writer is stalled, so format the entries here.
-            self.findWords()
+            self.formatPending()
         }
     }
 
-    private func findWords() {
+    private func formatPending() {
         self.wording.withLock { _ in
-            let unworded = self.state.withLock { state in
-                defer { state.unworded = [] }
-                return state.unworded
+            let unformatted = self.state.withLock { state in
+                defer { state.unformatted = [] }
+                return state.unformatted
             }
-            for entry in unworded.lazy.flatMap({ $0() }) {
+            for entry in unformatted.lazy.flatMap({ $0() }) {
                 self.keep(entry)
             }
         }
@@ -116,10 +116,10 @@ package final class LogBuffer: Sendable {
 
     private func drain() {
         while true {
-            self.findWords()
+            self.formatPending()
             let (entries, leftOut) = self.state.withLock { state in
                 defer {
-                    state.isWriting = !state.backlog.isEmpty || !state.unworded.isEmpty
+                    state.isWriting = !state.backlog.isEmpty || !state.unformatted.isEmpty
                     state.backlog = []
                     state.leftOut = 0
                 }
@@ -140,13 +140,13 @@ package final class LogBuffer: Sendable {
     }
 
     /// Returns when all entries so far are written, or when the timeout passes.
-    package func flush(within patience: DispatchTimeInterval) {
+    package func flush(within timeLimit: DispatchTimeInterval) {
         let isDone = DispatchSemaphore(value: 0)
         self.queue.async {
             self.drain()
             isDone.signal()
         }
-        _ = isDone.wait(timeout: .now() + patience)
+        _ = isDone.wait(timeout: .now() + timeLimit)
     }
 
     /// Returns the newest entries, oldest first, followed by new ones.
@@ -159,7 +159,7 @@ package final class LogBuffer: Sendable {
             of: LogEntry.self,
             bufferingPolicy: .bufferingNewest(self.limits.newest + self.limits.behind)
         )
-        self.findWords()
+        self.formatPending()
         let isAdmitted = self.state.withLock { state in
             guard !following || state.followers.count < self.limits.followers else {
                 return false

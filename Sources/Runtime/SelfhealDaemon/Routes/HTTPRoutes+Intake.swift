@@ -109,14 +109,14 @@ extension HTTPRoutes {
     ///
     /// If the batch does not fit, the new alerts of each runbook are admitted or refused together.
     private func admit(_ batch: [Wanted]) async throws -> [Wanted] {
-        guard !self.pulse.admit(batch.map(\.runbook)) else {
+        guard !self.daemonHealth.admit(batch.map(\.runbook)) else {
             return batch
         }
         let pairs = Array(zip(batch, try await self.engine.hasAccepted(batch)))
         let new = Dictionary(grouping: pairs.filter { !$1 }.map(\.0.runbook)) { $0 }
-        let fitting = Set(new.keys.sorted().filter { self.pulse.admit(new[$0, default: []]) })
+        let fitting = Set(new.keys.sorted().filter { self.daemonHealth.admit(new[$0, default: []]) })
         let admitted = pairs.filter { $1 || fitting.contains($0.runbook) }.map(\.0)
-        self.pulse.update { $0.arriving += pairs.count { $1 } }
+        self.daemonHealth.update { $0.arriving += pairs.count { $1 } }
         return admitted
     }
 
@@ -127,7 +127,7 @@ extension HTTPRoutes {
             // The monitor decides while the alerts are being written, so a run that answers one shares its flush.
             let taken = try await self.engine.take(wanted) { taken in
                 isHandedOver.store(true, ordering: .relaxed)
-                self.pulse.update { $0.arriving -= wanted.count - taken.count }
+                self.daemonHealth.update { $0.arriving -= wanted.count - taken.count }
                 if !taken.isEmpty {
                     self.send(.alerted(taken, at: self.engine.clock.now))
                 }
@@ -138,7 +138,7 @@ extension HTTPRoutes {
             return taken.count
         } catch {
             if !isHandedOver.load(ordering: .relaxed) {
-                self.pulse.update { $0.arriving -= wanted.count }
+                self.daemonHealth.update { $0.arriving -= wanted.count }
             }
             throw error
         }

@@ -18,7 +18,7 @@ struct HTTPRoutes: Sendable {
     let engine: Engine
     let current: CurrentRunbooks
     let metrics: DaemonMetrics
-    let pulse: DaemonHealth
+    let daemonHealth: DaemonHealth
     /// Sends an event to the monitor.
     let send: @Sendable (MonitorEvent) -> Void
     let log: @Sendable (_ event: String, _ message: String, _ fields: [JSONMember]) -> Void
@@ -68,7 +68,7 @@ struct HTTPRoutes: Sendable {
     }
 
     @concurrent private func page() async -> HTTPAnswer {
-        let reading = self.pulse.now
+        let reading = self.daemonHealth.now
         let text = self.metrics.text(
             DaemonMetrics.Moment(
                 waitingAlerts: reading.waitingAlerts + reading.arriving,
@@ -81,9 +81,9 @@ struct HTTPRoutes: Sendable {
     }
 
     /// The reason that the daemon is unhealthy, or `nil`.
-    var trouble: String? {
+    var healthProblem: String? {
         let configuration = self.engine.configuration
-        return self.pulse.now.trouble(
+        return self.daemonHealth.now.healthProblem(
             at: self.engine.clock.now,
             nodes: configuration.inventory.nodes.count { $0.monitor != nil },
             staleAfter: configuration.watch.lifetime(watching: configuration.inventory)
@@ -91,18 +91,18 @@ struct HTTPRoutes: Sendable {
     }
 
     private func health() -> HTTPAnswer {
-        self.trouble.map { HTTPAnswer(503, $0 + "\n") } ?? HTTPAnswer(200, "the daemon is healthy\n")
+        self.healthProblem.map { HTTPAnswer(503, $0 + "\n") } ?? HTTPAnswer(200, "the daemon is healthy\n")
     }
 
     private func readiness() -> HTTPAnswer {
-        if let trouble = self.trouble {
-            return HTTPAnswer(503, trouble + "\n")
+        if let healthProblem = self.healthProblem {
+            return HTTPAnswer(503, healthProblem + "\n")
         }
         // Only clients that were already connected can receive this.
-        if let deafness = self.pulse.now.deafness {
-            return HTTPAnswer(503, deafness + "\n")
+        if let listenerProblem = self.daemonHealth.now.listenerProblem {
+            return HTTPAnswer(503, listenerProblem + "\n")
         }
-        return self.pulse.now.hasSeenAll
+        return self.daemonHealth.now.hasProbedAllNodes
             ? HTTPAnswer(200, "all nodes have been probed\n")
             : HTTPAnswer(503, "some nodes have not been probed yet\n")
     }
@@ -149,7 +149,7 @@ struct HTTPRoutes: Sendable {
         // A replayed message has the same signature, so the signature serves as its deduplication key.
         case .signature: identifier = request.header(Self.signatureHeader) ?? ""
         case .token, .open:
-            identifier = request.header("idempotency-key").map { Alert.keyMark + $0 } ?? self.nextIdentifier()
+            identifier = request.header("idempotency-key").map { Alert.keyPrefix + $0 } ?? self.nextIdentifier()
         }
         guard identifier.utf8.count <= 100, !identifier.utf8.contains(0) else {
             return self.refused(request, HTTPAnswer(400, "an Idempotency-Key can have at most 96 bytes\n"))

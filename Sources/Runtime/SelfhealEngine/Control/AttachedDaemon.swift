@@ -14,7 +14,7 @@ package struct AttachedDaemon: Sendable {
     /// Returns the reason that an approved run must not start, or `nil`.
     let admit: @Sendable (RunID) async -> String?
     /// Returns the reason that our own connectivity is suspect, or `nil`.
-    let blindness: @Sendable () async -> String?
+    let connectivityProblem: @Sendable () async -> String?
     /// Called once a freeze or its end is durable.
     let changed: @Sendable (Freeze?, PersonName) -> Void
     /// Called when an ended run has no doubts left.
@@ -23,25 +23,25 @@ package struct AttachedDaemon: Sendable {
     let watches: @Sendable (Plan) -> Bool
     let nextRun: @Sendable () -> RunID
     /// Submits a manual run, and returns whether the daemon accepted it.
-    let carryOut: @Sendable (ManualRun) -> Bool
+    let execute: @Sendable (ManualRun) -> Bool
 
     package init(
         explain: @escaping @Sendable (_ runbook: String?) async -> String?,
         admit: @escaping @Sendable (RunID) async -> String?,
-        blindness: @escaping @Sendable () async -> String?,
+        connectivityProblem: @escaping @Sendable () async -> String?,
         changed: @escaping @Sendable (Freeze?, PersonName) -> Void,
         settled: @escaping @Sendable (RunID) -> Void,
         watches: @escaping @Sendable (Plan) -> Bool,
         nextRun: @escaping @Sendable () -> RunID,
-        carryOut: @escaping @Sendable (ManualRun) -> Bool
+        execute: @escaping @Sendable (ManualRun) -> Bool
     ) {
         self.explain = explain
         self.admit = admit
-        self.blindness = blindness
+        self.connectivityProblem = connectivityProblem
         self.changed = changed
         self.settled = settled
         self.watches = watches
         self.nextRun = nextRun
-        self.carryOut = carryOut
+        self.execute = execute
     }
 }

@@ -37,7 +37,7 @@ extension Engine {
                 isAnyway: order.isAnyway,
                 follower: follower
             )
-            guard watch.carryOut(run) else {
+            guard watch.execute(run) else {
                 throw ControlFailure(.unavailable, "the daemon is shutting down; try again after its restart")
             }
         } catch {
@@ -69,8 +69,8 @@ extension Engine {
                 help: "the watched runbooks are listed under 'watch: { runbooks: […] }' in the configuration"
             )
         }
-        if let misfit = order.misfit {
-            throw ControlFailure(.invalid, misfit)
+        if let mismatch = order.mismatch {
+            throw ControlFailure(.invalid, mismatch)
         }
         let binding = RunBinding(
             run: watch.nextRun(),
@@ -87,9 +87,9 @@ extension Engine {
             people: configuration.people,
             channels: configuration.channels.map(\.name)
         )
-        let misfits = fit.misfits.filter { !$0.isWarning }
-        guard misfits.isEmpty else {
-            throw ControlFailure(.invalid, Self.list(misfits.map(\.message)))
+        let mismatches = fit.mismatches.filter { !$0.isWarning }
+        guard mismatches.isEmpty else {
+            throw ControlFailure(.invalid, Self.list(mismatches.map(\.message)))
         }
         do {
             _ = try SecretReader.read(order.secrets ?? [:])
@@ -113,7 +113,7 @@ extension ControlFailure {
 
 extension ManualRunOrder {
     /// The problem with its parameters, if any.
-    fileprivate var misfit: String? {
+    fileprivate var mismatch: String? {
         for parameter in self.plan.parameters {
             let name = parameter.name
             if parameter.kind == .secret {
@@ -128,8 +128,8 @@ extension ManualRunOrder {
         }
         let known = Set(self.plan.parameters.map(\.name))
         let given = Array(self.parameters.keys) + Array((self.secrets ?? [:]).keys)
-        let stranger = given.sorted().first { !known.contains($0) }
-        return stranger.map { "'\(self.plan.runbook)' has no parameter '\($0)'" }
+        let unexpected = given.sorted().first { !known.contains($0) }
+        return unexpected.map { "'\(self.plan.runbook)' has no parameter '\($0)'" }
     }
 }
 

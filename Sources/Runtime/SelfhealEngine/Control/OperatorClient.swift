@@ -13,7 +13,7 @@ package import SocketAPI
 /// Delivers an operator's request through the running engine, or directly to the store if there is none.
 package struct OperatorClient: Sendable {
     let configuration: SelfhealConfiguration
-    let patience: Duration
+    let timeLimit: Duration
     private let notice: Duration
     private let onDelay: @Sendable (String) -> Void
 
@@ -22,12 +22,12 @@ package struct OperatorClient: Sendable {
     /// After `notice`, `onDelay` is called once with the engine's description.
     package init(
         configuration: SelfhealConfiguration,
-        patience: Duration = .seconds(30),
+        timeLimit: Duration = .seconds(30),
         notice: Duration = .seconds(3),
         onDelay: @escaping @Sendable (String) -> Void = { _ in }
     ) {
         self.configuration = configuration
-        self.patience = patience
+        self.timeLimit = timeLimit
         self.notice = notice
         self.onDelay = onDelay
     }
@@ -50,7 +50,7 @@ package struct OperatorClient: Sendable {
             return .refused(ControlFailure.noDaemon.text)
         }
         do {
-            let store = try SQLiteStore.open(folder: self.configuration.storeFolder, mode: .engine)
+            let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
             let answer = try await OperatorAnswer {
                 try await FreezeStore(store: store).perform(request, as: self.configuration.localPrincipal)
             }
@@ -70,9 +70,9 @@ package struct OperatorClient: Sendable {
         }
         defer { client.close() }
         let body = try JSONEncoding.encode(request).bytes
-        for try await reply in try await client.stream(body, timeout: self.patience) {
-            let news: RunProgress = try JSONDecoding.decode(from: JSON(parsing: reply))
-            guard try hear(news) else {
+        for try await reply in try await client.stream(body, timeout: self.timeLimit) {
+            let update: RunProgress = try JSONDecoding.decode(from: JSON(parsing: reply))
+            guard try hear(update) else {
                 break
             }
         }
@@ -87,11 +87,11 @@ package struct OperatorClient: Sendable {
         _ body: (String) -> Void
     ) async throws(EngineError) {
         do {
-            let path = "\(self.configuration.storeFolder)/\(Engine.socketName)"
+            let path = "\(self.configuration.storeDirectory)/\(Engine.socketName)"
             let client = try ControlClient.connect(path: path)
             defer { client.close() }
             let request = try JSONEncoding.encode(request).bytes
-            for try await line in try await client.stream(request, timeout: self.patience) {
+            for try await line in try await client.stream(request, timeout: self.timeLimit) {
                 if line.first == UInt8(ascii: "\""), let refusal = try? JSON(parsing: line).stringValue {
                     throw EngineError(refusal, isAnswer: true)
                 }
@@ -110,7 +110,7 @@ package struct OperatorClient: Sendable {
     /// Returns `nil` if no engine is listening.
     private func connect() throws(EngineError) -> ControlClient? {
         do throws(ControlError) {
-            let path = "\(self.configuration.storeFolder)/\(Engine.socketName)"
+            let path = "\(self.configuration.storeDirectory)/\(Engine.socketName)"
             return try ControlClient.connect(path: path, limits: .engine)
         } catch {
             switch error.code {
@@ -127,14 +127,14 @@ package struct OperatorClient: Sendable {
         }
         defer { client.close() }
         let engine = self.engine
-        let alarm = Task { [notice = self.notice, patience = self.patience, onDelay = self.onDelay] in
+        let alarm = Task { [notice = self.notice, timeLimit = self.timeLimit, onDelay = self.onDelay] in
             try await Task.sleep(for: notice, clock: .continuous)
-            onDelay("\(engine) has not responded yet; waiting up to \(patience.components.seconds) seconds")
+            onDelay("\(engine) has not responded yet; waiting up to \(timeLimit.components.seconds) seconds")
         }
         defer { alarm.cancel() }
         do {
             let body = try JSONEncoding.encode(request).bytes
-            let reply = try await client.request(body, timeout: self.patience)
+            let reply = try await client.request(body, timeout: self.timeLimit)
             return try JSONDecoding.decode(from: JSON(parsing: reply))
         } catch let error as ControlError where error.code == .timedOut {
             throw EngineError(
@@ -149,17 +149,17 @@ package struct OperatorClient: Sendable {
 
     /// A description of the engine for messages.
     private var engine: String {
-        let process = StoreStatus.engine(ofStoreIn: self.configuration.storeFolder)
+        let process = StoreStatus.engine(ofStoreIn: self.configuration.storeDirectory)
         return process.map { "the engine, process \($0)," } ?? "the engine"
     }
 
     private func sendToStore(_ request: OperatorRequest) async throws(EngineError) -> OperatorAnswer {
         do {
-            let store = try SQLiteStore.open(folder: self.configuration.storeFolder, mode: .engine)
+            let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
             let run = RunID(try await store.findRun(request.run).id)
-            let desk = OperatorService(configuration: self.configuration)
+            let operatorService = OperatorService(configuration: self.configuration)
             var answer = try await OperatorAnswer {
-                try await desk.perform(
+                try await operatorService.perform(
                     request,
                     as: self.configuration.localPrincipal,
                     on: StoredRun(id: run, store: store)

@@ -120,7 +120,7 @@ package struct OperatorService: Sendable {
             comment: cast.comment
         )
         let forecast = try Self.notes(of: machine) { .voted(step, vote, at: $0) }
-        if machine.isAskedWhetherToBegin, forecast.contains(where: { $0.lets(step) }),
+        if machine.awaitsStartApproval, forecast.contains(where: { $0.lets(step) }),
             let obstacle = try await run.prepareToBegin()
         {
             throw ControlFailure(

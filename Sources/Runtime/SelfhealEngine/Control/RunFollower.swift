@@ -17,9 +17,9 @@ package final class RunFollower: RunObserver {
     /// A step on a thousand hosts produces thousands at once.
     private static let backlog = 20_000
     /// The maximum size of one chunk of command output.
-    private static let longestPiece = 64 << 10
+    private static let maxChunkSize = 64 << 10
 
-    private let news: AsyncStream<RunProgress>.Continuation
+    private let update: AsyncStream<RunProgress>.Continuation
     let stream: AsyncStream<RunProgress>
     /// Whether the requester is still connected.
     ///
@@ -27,39 +27,39 @@ package final class RunFollower: RunObserver {
     private let isHeard = Atomic(true)
 
     init() {
-        (self.stream, self.news) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.backlog))
+        (self.stream, self.update) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.backlog))
     }
 
     package func happened(_ event: RunEvent, in run: RunID) {
         let record = event.record
-        self.tell(.happened(kind: record.kind, at: record.at, body: String(decoding: record.body, as: UTF8.self)))
+        self.publish(.happened(kind: record.kind, at: record.at, body: String(decoding: record.body, as: UTF8.self)))
     }
 
     package func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {}
 
     package func printed(_ output: CommandOutput, in run: RunID) {
-        let text = String(output.text.suffix(Self.longestPiece))
-        self.tell(.printed(effect: output.effect, isError: output.isError, text: text))
+        let text = String(output.text.suffix(Self.maxChunkSize))
+        self.publish(.printed(effect: output.effect, isError: output.isError, text: text))
     }
 
     package func began(_ binding: RunBinding, freeze: String?) {
-        self.tell(.began(binding, freeze: freeze))
+        self.publish(.began(binding, freeze: freeze))
     }
 
     /// Sends the final update.
-    package func end(_ news: RunProgress) {
-        self.tell(news)
-        self.news.finish()
+    package func end(_ update: RunProgress) {
+        self.publish(update)
+        self.update.finish()
     }
 
-    private func tell(_ news: RunProgress) {
+    private func publish(_ update: RunProgress) {
         // After a dropped update the rest would be unintelligible, so drop it too.
         guard self.isHeard.load(ordering: .relaxed) else {
             return
         }
-        guard case .enqueued = self.news.yield(news) else {
+        guard case .enqueued = self.update.yield(update) else {
             self.isHeard.store(false, ordering: .relaxed)
-            self.news.finish()
+            self.update.finish()
             return
         }
     }

@@ -49,8 +49,8 @@ package struct DryRun {
         let prober = try SocketProber()
         let client = try SSHClient()
         let transfer = CurlTransfer()
-        let requests = RequestLedger(storeFolder: self.configuration.storeFolder)
-        let eyes = LiveProbeRunner(
+        let requests = RequestLedger(storeDirectory: self.configuration.storeDirectory)
+        let probeRunner = LiveProbeRunner(
             prober: prober,
             client: client,
             transfer: transfer,
@@ -60,7 +60,7 @@ package struct DryRun {
         let clock = SystemWallClock()
         var machine = RunMachine(binding: self.binding)
         var inbox: [RunEvent] = [.started(at: clock.now)]
-        let probes = AdmissionProbes(eyes, in: self.binding.inventory, timeout: self.configuration.watch.timeout)
+        let probes = AdmissionProbes(probeRunner, in: self.binding.inventory, timeout: self.configuration.watch.timeout)
         var walk = Walk(
             assumed: AssumedResults(in: self.binding.plan),
             timeline: Timeline(of: self.binding.run, width: self.width),
@@ -84,7 +84,7 @@ package struct DryRun {
             let event = inbox.removeFirst()
             _ = walk.timeline.lines(for: event)
             for effect in try machine.handle(event) {
-                if let answer = await self.follow(effect, eyes, clock, &walk) {
+                if let answer = await self.follow(effect, probeRunner, clock, &walk) {
                     inbox += answer
                 }
             }
@@ -129,7 +129,7 @@ package struct DryRun {
 
     private func follow(
         _ effect: RunEffect,
-        _ eyes: LiveProbeRunner,
+        _ probeRunner: LiveProbeRunner,
         _ clock: SystemWallClock,
         _ walk: inout Walk
     ) async -> [RunEvent]? {
@@ -142,14 +142,14 @@ package struct DryRun {
                 walk.end = "stopped here: the run would now probe the effect of its commands"
                 return nil
             }
-            let reports = await eyes.probe(order, in: self.binding.inventory)
+            let reports = await probeRunner.probe(order, in: self.binding.inventory)
             return [.probed(request, reports: reports, at: clock.now)]
         case .observe(let request, let nodes):
             guard !walk.didAct else {
                 walk.end = "stopped here: the run would now probe the effect of its commands"
                 return nil
             }
-            let reports = await eyes.observe(nodes, in: self.binding.inventory)
+            let reports = await probeRunner.observe(nodes, in: self.binding.inventory)
             return [.observed(request, reports: reports, at: clock.now)]
         case .act(let act):
             let place = act.target?.text ?? "this machine"
@@ -163,7 +163,7 @@ package struct DryRun {
                 return [.began(act.effect, at: clock.now), .ended(act.effect, report, at: clock.now)]
             }
             walk.acted.insert(act.step)
-            walk.didAct = walk.didAct || act.effectClass.changesTheWorld
+            walk.didAct = walk.didAct || act.effectClass.isMutating
             self.output("would run on \(place): \(command)")
             if walk.assumed.isBranching(on: act) {
                 walk.end = "stopped at '\(act.step)': its exit status decides the next step, and \(Self.stopAdvice)"
@@ -176,10 +176,10 @@ package struct DryRun {
                 .began(act.effect, at: clock.now),
                 .ended(act.effect, walk.assumed.assumeSuccess(of: act), at: clock.now),
             ]
-        case .tell(let notice):
+        case .notify(let notice):
             self.output("would notify \(notice.channels.joined(separator: ", ")): \(notice.message)")
             let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
-            return [.told(notice.id, deliveries: deliveries, at: clock.now)]
+            return [.notified(notice.id, deliveries: deliveries, at: clock.now)]
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
             self.output("would request \(gate.needed.counted("approval")) from \(who):\n\(gate.message)")

@@ -16,7 +16,7 @@ final class AdmissionGuard: Sendable {
     private let probes: AdmissionProbes
     private let limits: @Sendable () -> BlastRadiusLimits
     private let freeze: @Sendable () async throws -> Freeze?
-    private let blindness: (@Sendable () async -> String?)?
+    private let connectivityProblem: (@Sendable () async -> String?)?
     private let clock: any WallClock
 
     init(
@@ -25,7 +25,7 @@ final class AdmissionGuard: Sendable {
         probes: AdmissionProbes,
         limits: @escaping @Sendable () -> BlastRadiusLimits = { BlastRadiusLimits() },
         freeze: @escaping @Sendable () async throws -> Freeze? = { nil },
-        blindness: (@Sendable () async -> String?)? = nil,
+        connectivityProblem: (@Sendable () async -> String?)? = nil,
         clock: any WallClock = SystemWallClock()
     ) {
         self.admission = Mutex(admission)
@@ -33,13 +33,13 @@ final class AdmissionGuard: Sendable {
         self.probes = probes
         self.limits = limits
         self.freeze = freeze
-        self.blindness = blindness
+        self.connectivityProblem = connectivityProblem
         self.clock = clock
     }
 
     /// Lets `body` send the action, or reports it as not sent, with the reason.
     func send(_ act: Action, by body: () async -> CommandReport) async -> CommandReport {
-        guard act.effectClass.changesTheWorld else {
+        guard act.effectClass.isMutating else {
             return await body()
         }
         var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
@@ -58,13 +58,13 @@ final class AdmissionGuard: Sendable {
     ///
     /// A freeze that cannot be read applies.
     private func evidence(for act: Action) async -> Admission.Evidence {
-        let (checks, heedsBlindness) = self.admission.withLock {
-            ($0.checks(for: act), $0.heedsBlindness(act.effectClass))
+        let (checks, dependsOnConnectivity) = self.admission.withLock {
+            ($0.checks(for: act), $0.dependsOnConnectivity(act.effectClass))
         }
         let observations = await self.probes.run(checks)
-        let blindness = heedsBlindness ? await self.blindness?() : nil
+        let connectivityProblem = dependsOnConnectivity ? await self.connectivityProblem?() : nil
         var evidence = Admission.Evidence(now: self.clock.now, limits: self.limits(), observations: observations)
-        evidence.blindness = blindness
+        evidence.connectivityProblem = connectivityProblem
         do {
             evidence.freeze = try await self.freeze()?.refusal
         } catch {
@@ -102,6 +102,6 @@ final class SharedLedger: Sendable {
 extension RunBinding {
     /// Whether a trigger started the run, and no approver agreed to heal a mass failure.
     var isUnattended: Bool {
-        self.requestedBy == Engine.watchName && !(self.plan.isForMassFailure && self.plan.asksWhetherToBegin)
+        self.requestedBy == Engine.daemonName && !(self.plan.isForMassFailure && self.plan.hasEntryGate)
     }
 }

@@ -23,7 +23,7 @@ package struct AdmissionProbes: Sendable {
             return observations
         }
         async let monitored = self.runner.observe(checks.monitored, in: self.inventory)
-        async let ports = self.ask(Admission.Checks.portQuestion, of: checks.ports)
+        async let ports = self.ask(Admission.Checks.portProbe, of: checks.ports)
         for (role, voters) in checks.voters {
             observations.voters[role] = await self.ask(voters, as: role)
         }
@@ -44,7 +44,9 @@ package struct AdmissionProbes: Sendable {
         }
         return await withTaskGroup(of: ProbeReport.self) { group in
             for voter in voters {
-                group.addTask { await self.runner.look(at: voter, by: monitor.name, in: self.inventory, within: nil) }
+                group.addTask {
+                    await self.runner.healthCheck(at: voter, by: monitor.name, in: self.inventory, within: nil)
+                }
             }
             return await group.reduce(into: []) { $0.append($1) }
         }

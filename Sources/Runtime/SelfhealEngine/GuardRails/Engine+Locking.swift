@@ -11,9 +11,9 @@ extension Engine {
     /// The minimum lock wait of a triggered run.
     ///
     /// It starts only when the lock is free, but another run may take it at the same moment.
-    private static let leastWait = Milliseconds.minutes(10)
+    private static let minLockWait = Milliseconds.minutes(10)
     /// The lock wait of an approved run, which can no longer be refused as never started.
-    private static let longestWait = Milliseconds.minutes(365 * 24 * 60)
+    private static let maxWait = Milliseconds.minutes(365 * 24 * 60)
 
     /// Takes a run's locks, and returns the reason that it must not start, or `nil`.
     func takeLocks(
@@ -24,18 +24,18 @@ extension Engine {
         guard !binding.plan.locks.isEmpty else {
             return nil
         }
-        guard binding.plan.asksWhetherToBegin else {
-            let least = binding.requestedBy == Self.watchName ? Self.leastWait : .zero
+        guard binding.plan.hasEntryGate else {
+            let least = binding.requestedBy == Self.daemonName ? Self.minLockWait : .zero
             return isNew ? try await self.locks.take(for: binding, waitingAtLeast: least, waits: waits) : nil
         }
         let machine = isNew ? nil : try await StoredRun(id: binding.run, store: self.store).machine()
-        if machine?.isAskedWhetherToBegin ?? true {
+        if machine?.awaitsStartApproval ?? true {
             try await self.locks.leaveOpen(binding)
             return nil
         }
         // The start may have been approved while no engine was running to take the locks.
         guard machine?.outcome == nil,
-            try await self.locks.take(for: binding, waitingAtLeast: Self.longestWait, waits: waits) != nil
+            try await self.locks.take(for: binding, waitingAtLeast: Self.maxWait, waits: waits) != nil
         else {
             return nil
         }
@@ -45,9 +45,9 @@ extension Engine {
 
 extension RunMachine {
     /// Whether the run still waits for approval to start.
-    package var isAskedWhetherToBegin: Bool {
+    package var awaitsStartApproval: Bool {
         let plan = self.binding.plan
-        return self.outcome == nil && plan.asksWhetherToBegin
-            && self.stepsUnderWay.map(\.text) == plan[Plan.main].states.prefix(1).map(\.step.text)
+        return self.outcome == nil && plan.hasEntryGate
+            && self.runningSteps.map(\.text) == plan[Plan.main].states.prefix(1).map(\.step.text)
     }
 }

@@ -18,7 +18,7 @@ package final class FreezeStore: Sendable {
     }
 
     /// A longer reason is cut, because it is repeated in every refusal and a freeze must never be refused.
-    private static let longestReason = 1_000
+    private static let maxReasonLength = 1_000
 
     private let store: any Store
     private let knowledge = Mutex(Knowledge.unread)
@@ -59,7 +59,7 @@ package final class FreezeStore: Sendable {
         case (.freeze, let current?):
             throw ControlFailure(.conflict, "already \(current.text); run 'selfheal unfreeze' to lift the freeze")
         case (.freeze(let because), nil):
-            let reason = because.prefix(Self.longestReason).printable
+            let reason = because.prefix(Self.maxReasonLength).printable
             let freeze = Freeze(by: principal.name, because: reason, since: SystemWallClock().now)
             try await self.keep(freeze)
             changed(freeze)

@@ -78,7 +78,7 @@ actor LockManager {
     /// Releases the locks of a run that waits for approval, because a previous engine may have crashed between taking
     /// them and journaling the vote.
     func leaveOpen(_ binding: RunBinding) async throws {
-        try await self.giveBack(binding.plan.locks, of: binding.run)
+        try await self.releaseLocks(binding.plan.locks, of: binding.run)
         self.asked[binding.run] = binding.plan.locks
     }
 
@@ -95,7 +95,7 @@ actor LockManager {
     }
 
     /// Releases an ended run's locks.
-    func giveBack(_ locks: [PlanLock], of run: RunID) async throws {
+    func releaseLocks(_ locks: [PlanLock], of run: RunID) async throws {
         self.asked[run] = nil
         guard !locks.isEmpty else {
             return

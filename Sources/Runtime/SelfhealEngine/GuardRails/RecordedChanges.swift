@@ -28,7 +28,7 @@ extension RunBinding {
             default: break
             }
             // A journal that contradicts its plan is reported when the run is driven.
-            for case .act(let act) in (try? machine.handle(event)) ?? [] where act.effectClass.changesTheWorld {
+            for case .act(let act) in (try? machine.handle(event)) ?? [] where act.effectClass.isMutating {
                 decided[act.effect] = act
             }
         }
@@ -54,7 +54,7 @@ extension Store {
                 let binding = try await self.binding(of: run)
                 let recorded = binding.changes(in: try await self.events(of: run))
                 changes.merge(recorded.lastChanges(in: binding.inventory)) { max($0, $1) }
-            } catch  where error.tellsOfDamage {
+            } catch  where error.indicatesCorruption {
                 // One damaged journal must not keep every other run from starting.
             }
         }

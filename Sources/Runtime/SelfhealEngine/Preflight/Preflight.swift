@@ -37,19 +37,19 @@ package struct Preflight {
     }
 
     /// The entries in runbook order.
-    package var misfits: [PreflightProblem] {
-        self.binding.plan.selections.flatMap(self.misfits) + self.unknownClusters
-            + self.preview.steps.flatMap(self.misfits)
+    package var mismatches: [PreflightProblem] {
+        self.binding.plan.selections.flatMap(self.mismatches) + self.unknownClusters
+            + self.preview.steps.flatMap(self.mismatches)
     }
 
     // MARK: Nodes
 
-    private func misfits(of selection: Selection) -> [PreflightProblem] {
+    private func mismatches(of selection: Selection) -> [PreflightProblem] {
         let inventory = self.binding.inventory
-        var misfits: [PreflightProblem] = []
+        var mismatches: [PreflightProblem] = []
         for name in self.preview.unknownNodes(of: selection) {
-            misfits.append(
-                self.misfit(
+            mismatches.append(
+                self.mismatch(
                     of: selection,
                     "'\(selection.name)' names the node '\(name)', which is not in the configuration",
                     self.knownNodes,
@@ -63,27 +63,28 @@ package struct Preflight {
             let steps = self.preview.steps.filter {
                 self.hasNoTarget($0) && $0.state.action.selection == selection.name
             }
-            let named = steps.prefix(Self.namedSteps).map(\.state.step.text).joined(separator: ", ")
-            let more = steps.count > Self.namedSteps ? ", …" : ""
+            let named = steps.prefix(Self.maxNamedSteps).map(\.state.step.text).joined(separator: ", ")
+            let more = steps.count > Self.maxNamedSteps ? ", …" : ""
             let lacking = steps.isEmpty ? "" : ", but these steps need a target: \(named)\(more)"
-            var misfit = self.misfit(
+            var mismatch = self.mismatch(
                 of: selection,
                 message + lacking,
                 "available roles: \(known)",
                 word: role
             )
-            misfit.isWarning = steps.isEmpty
+            mismatch.isWarning = steps.isEmpty
             // A Kafka cluster has ZooKeeper or controllers, so a runbook for both modes always has one empty selection.
             let modes = RoleTraits.quorumNames
             let otherMode = modes.contains(role) ? modes.first { $0 != role } : nil
             if !steps.isEmpty || !inventory.nodes.contains(where: { $0.roles.contains { $0 == otherMode } }) {
-                misfits.append(misfit)
+                mismatches.append(mismatch)
             }
         }
-        return misfits
+        return mismatches
     }
 
-    private func misfit(of selection: Selection, _ message: String, _ help: String, word: String) -> PreflightProblem {
+    private func mismatch(of selection: Selection, _ message: String, _ help: String, word: String) -> PreflightProblem
+    {
         PreflightProblem(place: nil, selection: selection.name, word: word, message: message, help: help)
     }
 
@@ -103,7 +104,7 @@ package struct Preflight {
         "available nodes: \(self.binding.inventory.nodes.map(\.name.text).joined(separator: ", "))"
     }
 
-    private func misfits(of step: PlanPreview.Step) -> [PreflightProblem] {
+    private func mismatches(of step: PlanPreview.Step) -> [PreflightProblem] {
         let state = step.state
         var found: [Problem] = []
         // An empty selection has already been reported once for all steps.
@@ -125,7 +126,7 @@ package struct Preflight {
     }
 
     /// The maximum number of steps to name for an empty selection.
-    private static let namedSteps = 3
+    private static let maxNamedSteps = 3
 
     private func hasNoTarget(_ step: PlanPreview.Step) -> Bool {
         if case .nodes(let nodes) = step.targets {

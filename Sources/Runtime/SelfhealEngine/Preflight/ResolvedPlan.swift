@@ -22,9 +22,9 @@ package struct ResolvedPlan: Sendable {
             values[setting.name] = values[setting.name].map { configuration.secrets.text($0, as: setting.kind) }
         }
         var diagnostics: [Diagnostic] = []
-        for misfit in settled.settle(values) {
-            if let setting = given.last(where: { $0.name.value == misfit.setting.name }) {
-                diagnostics.append(.badSettingValue(setting, misfit.setting.kind, runbook: misfit.runbook))
+        for mismatch in settled.settle(values) {
+            if let setting = given.last(where: { $0.name.value == mismatch.setting.name }) {
+                diagnostics.append(.badSettingValue(setting, mismatch.setting.kind, runbook: mismatch.runbook))
             }
         }
         // Other runbooks have other settings, so an unknown name is a typo only if it resembles one that has no value
@@ -32,7 +32,7 @@ package struct ResolvedPlan: Sendable {
         let declared = plan.allSettings.map(\.setting.name)
         let open = declared.filter { values[$0] == nil }
         for setting in given where !declared.contains(setting.name.value) {
-            if DidYouMean.slip(for: setting.name.value, among: open) != nil {
+            if DidYouMean.typo(for: setting.name.value, among: open) != nil {
                 diagnostics.append(.unreadSetting(setting.name, runbook: plan.runbook, known: open))
             }
         }
@@ -48,7 +48,7 @@ package struct ResolvedPlan: Sendable {
     ) -> [Diagnostic] {
         let own = defaults.filter { $0.runbook.value == plan.runbook }
         guard !own.isEmpty else {
-            let near = defaults.first { DidYouMean.slip(for: $0.runbook.value, among: [plan.runbook]) != nil }
+            let near = defaults.first { DidYouMean.typo(for: $0.runbook.value, among: [plan.runbook]) != nil }
             return near.map { [.defaultsOfAnother($0.runbook, than: plan.runbook)] } ?? []
         }
         return own.compactMap { given in

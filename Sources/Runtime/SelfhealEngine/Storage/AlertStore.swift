@@ -28,9 +28,9 @@ extension Engine {
             }
         }
         guard let beforeFlush else {
-            return accepted(try await self.store.takeAlerts(rows, beforeFlush: nil))
+            return accepted(try await self.store.acceptAlerts(rows, beforeFlush: nil))
         }
-        return accepted(try await self.store.takeAlerts(rows) { beforeFlush(accepted($0)) })
+        return accepted(try await self.store.acceptAlerts(rows) { beforeFlush(accepted($0)) })
     }
 
     /// Says for each alert whether it was accepted before for its runbook.
@@ -46,8 +46,8 @@ extension Engine {
     /// Cancels a run that still waits for approval to start.
     package func withdraw(_ run: RunID, because reason: String) async throws {
         let target = self.reach(run)
-        if try await target.machine().isAskedWhetherToBegin {
-            _ = try await target.submit { .cancelRequested(by: Self.watchName, because: reason, at: $0) }
+        if try await target.machine().awaitsStartApproval {
+            _ = try await target.submit { .cancelRequested(by: Self.daemonName, because: reason, at: $0) }
         }
     }
 
@@ -76,7 +76,7 @@ extension Engine {
             accepted.append(alert)
         }
         for start in stride(from: 0, to: upgraded.count, by: JournalLimits.recordsPerAppend) {
-            _ = try await self.store.takeAlerts(
+            _ = try await self.store.acceptAlerts(
                 Array(upgraded[start...].prefix(JournalLimits.recordsPerAppend)),
                 beforeFlush: nil
             )
@@ -136,7 +136,7 @@ extension Engine {
             delivery?.delivery = alert.name
             let reopens = alert.kind == .alert && alert.began.isEmpty ? runbooks(alert) : []
             return AlertEnd(subject: alert.subject, known: known, delivery: delivery, reopens: reopens) {
-                alert.ends(whatBegan: $0)
+                alert.ends(incidentStart: $0)
             }
         }
         let areNew = try await self.store.resolveAlerts(ends, "resolved before a run started")
@@ -144,13 +144,13 @@ extension Engine {
     }
 
     /// Performs one pruning step under the configured retention policy.
-    package func forgetSomeRuns() async throws -> PruneResult {
+    package func pruneSomeRuns() async throws -> PruneResult {
         let retention = self.configuration.watch.retention
-        guard retention.isAnything else {
+        guard retention.isEnabled else {
             return PruneResult(isDone: true)
         }
         let now = self.clock.now.milliseconds
-        return try await self.store.forgetSomeRuns(
+        return try await self.store.pruneSomeRuns(
             RetentionPolicy(
                 endedBefore: now - Retention.least.count,
                 olderThan: retention.age.map { now - $0.count },
@@ -160,8 +160,8 @@ extension Engine {
     }
 
     /// Prunes the answered alerts that are older than `age`.
-    package func forgetAlerts(olderThan age: Milliseconds) async throws {
-        try await self.store.forgetAlerts(before: self.clock.now.milliseconds - age.count)
+    package func pruneAlerts(olderThan age: Milliseconds) async throws {
+        try await self.store.pruneAlerts(before: self.clock.now.milliseconds - age.count)
     }
 }
 

@@ -10,7 +10,7 @@ extension RunSummary {
     /// Returns its outcome or current state.
     ///
     /// A run in a store without an engine is not shown as running.
-    package func standing(isDriven: Bool) -> String {
+    package func status(isDriven: Bool) -> String {
         switch RunState(rawValue: self.state) {
         case .endedInDoubt: "\(self.outcome ?? "ended"), in doubt"
         case .running, .waitingForLock, .waitingForApproval, .inDoubt:

@@ -20,14 +20,14 @@ package struct StoreState {
 
     /// The process ID of the engine that owns the store, if any.
     package var engine: Int32? {
-        StoreStatus.engine(ofStoreIn: self.configuration.storeFolder)
+        StoreStatus.engine(ofStoreIn: self.configuration.storeDirectory)
     }
 
     /// Describes the active freeze: its author, start time and reason.
     ///
     /// Returns `nil` if there is no freeze or no store yet.
     package func freeze() async -> String? {
-        await self.currentFreeze()?.standing
+        await self.currentFreeze()?.status
     }
 
     func currentFreeze() async -> Freeze? {
@@ -40,7 +40,7 @@ package struct StoreState {
     }
 
     package func read<Value: Sendable>(_ body: (any Store) async throws -> Value) async -> Value? {
-        guard let store = try? SQLiteStore.open(folder: self.configuration.storeFolder, mode: .readOnly) else {
+        guard let store = try? SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .readOnly) else {
             return nil
         }
         let value = try? await body(store)
@@ -51,7 +51,7 @@ package struct StoreState {
 
 extension Freeze {
     /// A description such as `frozen by ada since 2026-11-21 03:42:10 UTC: change 1234`.
-    fileprivate var standing: String {
+    fileprivate var status: String {
         "frozen by \(self.by) since \(CalendarText.utc(self.since)): \(self.because)"
     }
 }

@@ -26,7 +26,7 @@ package struct StoredIncarnations: IncarnationMemory {
         return try await self.store.value(for: StateKeys.incarnation(of: self.run, at: place))
     }
 
-    package func justFound(at place: String) -> Bool {
+    package func wasJustRead(at place: String) -> Bool {
         self.first.map { $0.place == place && ContinuousClock.now - $0.moment < Self.freshness } ?? false
     }
 
@@ -47,8 +47,8 @@ package struct StoredIncarnations: IncarnationMemory {
         let moment = ContinuousClock.now
 
         /// Fails if no engine of this term has prepared the local receipt store.
-        package init?(receiptsIn folder: String, term: Term, of supervisor: LocalSupervisor) {
-            guard let pin = supervisor.pin(ofReceiptsIn: folder, term: term) else {
+        package init?(receiptsIn directory: String, term: Term, of supervisor: LocalSupervisor) {
+            guard let pin = supervisor.pin(ofReceiptsIn: directory, term: term) else {
                 return nil
             }
             self.place = pin.place
@@ -73,8 +73,8 @@ package struct StoredIncarnations: IncarnationMemory {
     }
 
     /// Returns the name of the store in a directory, or `nil` if no engine has sent anything yet.
-    package static func knownFamily(inStoreAt folder: String) async -> String? {
-        guard let store = try? SQLiteStore.open(folder: folder, mode: .readOnly) else {
+    package static func knownFamily(inStoreAt directory: String) async -> String? {
+        guard let store = try? SQLiteStore.open(directory: directory, mode: .readOnly) else {
             return nil
         }
         let family = try? await store.value(for: StateKeys.receiptFamily)

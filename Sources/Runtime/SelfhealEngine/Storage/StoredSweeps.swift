@@ -32,7 +32,7 @@ package struct StoredSweeps: SweepRecords {
                 if let known {
                     known.outcome == nil ? nil : known.updatedAt
                 } else {
-                    try await self.store.endOfForgottenRun(run.text)
+                    try await self.store.endOfPrunedRun(run.text)
                 }
             if let end, end <= moment.milliseconds {
                 ended.append(run)

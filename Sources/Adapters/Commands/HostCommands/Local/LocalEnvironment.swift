@@ -10,14 +10,14 @@ package struct LocalEnvironment: Hashable, Sendable {
     private static let needed: Set<String> = ["HOME", "LANG", "LOGNAME", "PATH", "SHELL", "TMPDIR", "TZ", "USER"]
 
     /// The systemd notification variables, which are removed so that no command can report in the engine's name.
-    private static let ofServiceManager: Set<String> = ["NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC"]
+    private static let systemdVariables: Set<String> = ["NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC"]
 
     /// The entries, each `NAME=value` followed by a NUL.
     let entries: [[UInt8]]
 
     /// Creates the environment without the variables named in `secrets`.
     package init(without secrets: Set<String> = []) {
-        let hidden = secrets.subtracting(Self.needed).union(Self.ofServiceManager)
+        let hidden = secrets.subtracting(Self.needed).union(Self.systemdVariables)
         var entries: [[UInt8]] = []
         var next = environ
         while let entry = next.pointee {

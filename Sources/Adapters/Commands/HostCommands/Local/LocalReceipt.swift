@@ -8,7 +8,7 @@ import RunCore
 
 /// The receipt directory of one effect on the engine's own machine.
 struct LocalReceipt: Sendable {
-    let folder: String
+    let directory: String
 
     enum Claim: Hashable {
         case claimed
@@ -18,7 +18,7 @@ struct LocalReceipt: Sendable {
     }
 
     func claim(by term: Int64, at moment: HostMoment, input: [UInt8]?) -> Claim {
-        guard mkdir(self.folder, 0o700) == 0 else {
+        guard mkdir(self.directory, 0o700) == 0 else {
             return errno == EEXIST ? .isThere : .unwritable(String(cString: strerror(errno)))
         }
         let reason =
@@ -37,7 +37,7 @@ struct LocalReceipt: Sendable {
     func claim(by term: Int64, at moment: HostMoment, input: [UInt8]?, with spare: LocalReceipt) -> Claim? {
         let line = Self.claim(by: term, at: moment)
         let reason = spare.write("claim", line, O_WRONLY) ?? input.flatMap { spare.create("in", $0) }
-        if reason == nil, receipt_name(spare.folder, self.folder) == 0 {
+        if reason == nil, receipt_name(spare.directory, self.directory) == 0 {
             return .claimed
         }
         let isThere = reason == nil && errno == EEXIST
@@ -46,14 +46,14 @@ struct LocalReceipt: Sendable {
     }
 
     private static func claim(by term: Int64, at moment: HostMoment) -> [UInt8] {
-        Array(ReceiptLine.claim(term: term, at: moment, process: getpid(), birth: ThisMachine.ownBirth).utf8)
+        Array(ReceiptLine.claim(term: term, at: moment, process: getpid(), birth: ThisMachine.ownStartTick).utf8)
     }
 
     /// Creates a spare directory, with space for a status and all the files that a command needs to start.
     ///
     /// - Returns: Whether it was created.
     func makeSpare() -> Bool {
-        guard mkdir(self.folder, 0o700) == 0 else {
+        guard mkdir(self.directory, 0o700) == 0 else {
             return false
         }
         let isWhole =
@@ -72,20 +72,20 @@ struct LocalReceipt: Sendable {
     func seal(because reason: String) -> Bool {
         let own = "own.\(getpid())"
         let isWritten = self.create(own, Array(ReceiptLine.seal(because: reason, at: ThisMachine.now).utf8)) == nil
-        guard isWritten, link("\(self.folder)/\(own)", "\(self.folder)/pid") == 0 else {
+        guard isWritten, link("\(self.directory)/\(own)", "\(self.directory)/pid") == 0 else {
             return false
         }
-        unlink("\(self.folder)/in")
-        unlink("\(self.folder)/status.new")
+        unlink("\(self.directory)/in")
+        unlink("\(self.directory)/status.new")
         return true
     }
 
     var hasBegun: Bool {
-        access("\(self.folder)/pid", F_OK) == 0
+        access("\(self.directory)/pid", F_OK) == 0
     }
 
     var hasEnded: Bool {
-        access("\(self.folder)/status", F_OK) == 0
+        access("\(self.directory)/status", F_OK) == 0
     }
 
     /// Creates a file, and returns the reason if that fails.
@@ -94,7 +94,7 @@ struct LocalReceipt: Sendable {
     }
 
     private func write(_ name: String, _ bytes: [UInt8], _ flags: Int32) -> String? {
-        let file = open("\(self.folder)/\(name)", flags | O_CLOEXEC, 0o600)
+        let file = open("\(self.directory)/\(name)", flags | O_CLOEXEC, 0o600)
         guard file >= 0 else {
             return String(cString: strerror(errno))
         }
@@ -113,9 +113,9 @@ struct LocalReceipt: Sendable {
     /// Removes an incomplete claim, which a later inquiry would otherwise find.
     func remove() {
         for name in ["claim", "status.new", "in", "own.0", "out", "err"] {
-            unlink("\(self.folder)/\(name)")
+            unlink("\(self.directory)/\(name)")
         }
-        rmdir(self.folder)
+        rmdir(self.directory)
     }
 
     // MARK: Output
@@ -125,7 +125,7 @@ struct LocalReceipt: Sendable {
         guard limit > 0 else {
             return ReceiptOutput()
         }
-        let path = "\(self.folder)/\(stream)"
+        let path = "\(self.directory)/\(stream)"
         if let head = Self.read("\(path).head", atMost: limit) {
             // The stream grew so large that its middle was removed.
             let tail = (Self.read("\(path).tail", fromEnd: limit) ?? []) + (Self.read(path, fromEnd: limit) ?? [])
@@ -145,7 +145,7 @@ struct LocalReceipt: Sendable {
     /// Removes the command's output, which may contain secrets and will not be read again.
     func wipe() {
         for name in ["out", "out.head", "out.tail", "err", "err.head", "err.tail"] {
-            unlink("\(self.folder)/\(name)")
+            unlink("\(self.directory)/\(name)")
         }
     }
 
@@ -200,7 +200,7 @@ struct ShownOutput: Sendable {
     /// Shows the new output at the head of each stream.
     mutating func show(_ onOutput: Show) {
         for (index, (name, stream)) in Self.streams.enumerated() {
-            let path = "\(self.receipt.folder)/\(name)"
+            let path = "\(self.receipt.directory)/\(name)"
             let source = access("\(path).head", F_OK) == 0 ? "\(path).head" : path
             let room = self.limit - self.counts[index]
             let bytes = LocalReceipt.read(source, from: self.counts[index], atMost: room) ?? []

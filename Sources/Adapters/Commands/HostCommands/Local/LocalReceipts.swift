@@ -6,7 +6,7 @@ import Glibc
 
 /// The receipt store on the engine's own machine.
 struct LocalReceiptStore: Hashable, Sendable {
-    let folder: String
+    let directory: String
     let term: Int64
 
     /// Whether the store's highest term is ours.
@@ -18,14 +18,14 @@ struct LocalReceiptStore: Hashable, Sendable {
     ///
     /// Each term is a file named after its number.
     var highestTerm: Int64 {
-        (ThisMachine.names(in: "\(self.folder)/.terms") ?? []).compactMap { Int64($0) }.max() ?? -1
+        (ThisMachine.names(in: "\(self.directory)/.terms") ?? []).compactMap { Int64($0) }.max() ?? -1
     }
 
     /// The store's incarnation, or `nil` if there is no store.
     ///
     /// Whether the store is usable is checked when a command starts.
     var incarnation: StoreIncarnation? {
-        guard let bytes = LocalReceipt.read("\(self.folder)/.incarnation", atMost: 128),
+        guard let bytes = LocalReceipt.read("\(self.directory)/.incarnation", atMost: 128),
             let end = bytes.firstIndex(of: UInt8(ascii: "\n"))
         else {
             return nil
@@ -51,7 +51,7 @@ struct LocalReceipts: Sendable {
     func run(
         _ command: ReceiptCommand,
         in incarnation: StoreIncarnation,
-        _ patience: ReceiptCommandRunner.RetrySettings,
+        _ timeLimit: ReceiptCommandRunner.RetrySettings,
         onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
     ) async -> ReceiptReport? {
         let arrival = ThisMachine.now
@@ -59,17 +59,17 @@ struct LocalReceipts: Sendable {
         func refused(_ refusal: ReceiptRefusal) -> ReceiptReport {
             ReceiptReport(answer: .refused(refusal), store: store)
         }
-        guard command.deadline == nil, !arrival.boot.isEmpty, ThisMachine.ownBirth > 0 else {
+        guard command.deadline == nil, !arrival.boot.isEmpty, ThisMachine.ownStartTick > 0 else {
             return nil
         }
         let run = command.id.text.prefix { $0 != "." }
-        guard access("\(self.store.folder)/.swept/\(run)", F_OK) != 0 else {
+        guard access("\(self.store.directory)/.swept/\(run)", F_OK) != 0 else {
             return refused(.sealed(because: "swept"))
         }
         guard command.budget > .zero else {
             return refused(.budgetSpent)
         }
-        let receipt = LocalReceipt(folder: "\(self.store.folder)/\(command.id.text)")
+        let receipt = LocalReceipt(directory: "\(self.store.directory)/\(command.id.text)")
         switch self.claim(receipt, at: arrival, input: command.standardInput) {
         case .claimed: break
         case .isThere, nil: return nil
@@ -82,10 +82,10 @@ struct LocalReceipts: Sendable {
             return refused(.olderTerm(current: UInt64(max(self.store.highestTerm, 0))))
         }
         let end = arrival.sinceBoot + command.budget
-        let order = LocalSupervisor.Order(receipt: receipt.folder, command: command, end: end.hundredths)
-        let (news, outputs) = await self.carryOut(order, receipt, patience, onOutput)
+        let order = LocalSupervisor.Order(receipt: receipt.directory, command: command, end: end.hundredths)
+        let (update, outputs) = await self.execute(order, receipt, timeLimit, onOutput)
         defer { self.supervisor.makeSpares() }
-        return ReceiptReport(news, of: receipt, command, store, printed: outputs)
+        return ReceiptReport(update, of: receipt, command, store, printed: outputs)
     }
 
     /// Claims the effect, or returns `nil` unless the store's highest term is ours.
@@ -100,31 +100,31 @@ struct LocalReceipts: Sendable {
     }
 
     /// Waits for the command to end, and shows its output meanwhile.
-    private func carryOut(
+    private func execute(
         _ order: LocalSupervisor.Order,
         _ receipt: LocalReceipt,
-        _ patience: ReceiptCommandRunner.RetrySettings,
+        _ timeLimit: ReceiptCommandRunner.RetrySettings,
         _ onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
-    ) async -> (LocalSupervisor.News, printed: [ReceiptOutput]) {
+    ) async -> (LocalSupervisor.Update, printed: [ReceiptOutput]) {
         let number = self.supervisor.nextNumber()
         let keep = order.command.outputLimit
-        let longest = order.command.answersWithin + patience.slack
+        let longest = order.command.answersWithin + timeLimit.slack
         // Start reading only after the order is sent, because most commands end before there is any output.
         let read = { @Sendable in
             var shown = ShownOutput(receipt: receipt, limit: keep)
-            var looks = 0
+            var attempts = 0
             var hasBegun = false
             let start = ContinuousClock.now
-            while (try? await Task.sleep(for: looks < 20 ? .milliseconds(100) : .milliseconds(500))) != nil {
-                looks += 1
+            while (try? await Task.sleep(for: attempts < 20 ? .milliseconds(100) : .milliseconds(500))) != nil {
+                attempts += 1
                 shown.show(onOutput)
                 hasBegun = hasBegun || receipt.hasBegun
                 let waited = ContinuousClock.now - start
-                if !hasBegun, waited > patience.start {
+                if !hasBegun, waited > timeLimit.start {
                     self.supervisor.giveUp(number, isStuck: true)
                 } else if waited > longest {
                     self.supervisor.giveUp(number)
-                } else if looks > 20, receipt.hasEnded {
+                } else if attempts > 20, receipt.hasEnded {
                     // An engine that was suspended for long may have missed the supervisor's message.
                     try? await Task.sleep(for: .seconds(1))
                     self.supervisor.giveUp(number)
@@ -133,24 +133,24 @@ struct LocalReceipts: Sendable {
             return shown
         }
         var reader: Task<ShownOutput, Never>?
-        let news = await self.supervisor.run(order, number) { reader = Task { await read() } }
+        let update = await self.supervisor.run(order, number) { reader = Task { await read() } }
         reader?.cancel()
         var shown = await reader?.value ?? ShownOutput(receipt: receipt, limit: keep)
-        return (news, news == .left ? [] : shown.finish(onOutput))
+        return (update, update == .left ? [] : shown.finish(onOutput))
     }
 }
 
 extension ReceiptReport {
     /// Creates a report from the supervisor's message.
     fileprivate init(
-        _ news: LocalSupervisor.News,
+        _ update: LocalSupervisor.Update,
         of receipt: LocalReceipt,
         _ command: ReceiptCommand,
         _ store: StoreReading,
         printed: [ReceiptOutput]
     ) {
         let answer: ReceiptAnswer
-        switch news {
+        switch update {
         case .ended(let ending): answer = .done(ending)
         case .stuck: answer = .doubt(.notConfirmedGone)
         case .sealed: answer = .refused(.sealed(because: "stopped"))

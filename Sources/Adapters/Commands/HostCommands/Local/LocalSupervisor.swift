@@ -19,7 +19,7 @@ package final class LocalSupervisor: Sendable {
         var end: Int64
     }
 
-    enum News: Hashable, Sendable {
+    enum Update: Hashable, Sendable {
         case ended(ReceiptEnding)
         /// It outlived KILL.
         case stuck
@@ -59,7 +59,7 @@ package final class LocalSupervisor: Sendable {
     }
 
     private struct Waiter {
-        let continuation: CheckedContinuation<News, Never>
+        let continuation: CheckedContinuation<Update, Never>
         /// The socket on which its order was sent.
         var line: Line?
     }
@@ -68,8 +68,8 @@ package final class LocalSupervisor: Sendable {
     private final class SharedState: Sendable {
         let waiting: Mutex<[UInt32: Waiter]> = Mutex([:])
 
-        func resume(_ number: UInt32, _ news: News) {
-            self.waiting.withLock { $0.removeValue(forKey: number) }?.continuation.resume(returning: news)
+        func resume(_ number: UInt32, _ update: Update) {
+            self.waiting.withLock { $0.removeValue(forKey: number) }?.continuation.resume(returning: update)
         }
 
         func lose(_ line: Line) {
@@ -80,7 +80,7 @@ package final class LocalSupervisor: Sendable {
         }
     }
 
-    private let desk = SharedState()
+    private let sharedState = SharedState()
     /// The lock serializes orders, which are short and which the supervisor reads promptly.
     private let link: Mutex<Link?> = Mutex(nil)
     private let last = Atomic<UInt32>(0)
@@ -119,13 +119,13 @@ package final class LocalSupervisor: Sendable {
     }
 
     /// Removes the spare directories at shutdown.
-    package func tidyUp() {
+    package func removeSpares() {
         self.spares.end()
     }
 
     /// Replaces the used spare receipts shortly after the last command, because more commands may be about to start.
     func makeSpares() {
-        guard self.desk.waiting.withLock({ $0.isEmpty }), self.spares.mayFill() else {
+        guard self.sharedState.waiting.withLock({ $0.isEmpty }), self.spares.beginRefill() else {
             return
         }
         Task.detached(priority: .utility) { [spares = self.spares] in
@@ -137,21 +137,21 @@ package final class LocalSupervisor: Sendable {
     /// Starts a command and waits for its end.
     ///
     /// `sent` is called once the order has been sent.
-    func run(_ order: Order, _ number: UInt32, sent: () -> Void = {}) async -> News {
+    func run(_ order: Order, _ number: UInt32, sent: () -> Void = {}) async -> Update {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                self.desk.waiting.withLock { $0[number] = Waiter(continuation: continuation) }
+                self.sharedState.waiting.withLock { $0[number] = Waiter(continuation: continuation) }
                 if Task.isCancelled {
                     // The supervisor has not received the order and never will.
-                    self.desk.resume(number, .notStarted(reason: "it was stopped before it was started"))
+                    self.sharedState.resume(number, .notStarted(reason: "it was stopped before it was started"))
                 } else if let reason = self.send(Self.bytes(of: order, number), number) {
-                    self.desk.resume(number, .notStarted(reason: reason))
+                    self.sharedState.resume(number, .notStarted(reason: reason))
                 } else {
                     sent()
                 }
             }
         } onCancel: {
-            self.desk.resume(number, .left)
+            self.sharedState.resume(number, .left)
         }
     }
 
@@ -164,14 +164,14 @@ package final class LocalSupervisor: Sendable {
     /// `isStuck` means that the supervisor hangs, so later commands get a new one. The old one still records its
     /// commands' ends if it recovers.
     func giveUp(_ number: UInt32, isStuck: Bool = false) {
-        if isStuck, let line = self.desk.waiting.withLock({ $0[number]?.line }) {
+        if isStuck, let line = self.sharedState.waiting.withLock({ $0[number]?.line }) {
             self.link.withLock { link in
                 if link?.line === line {
                     Self.leave(&link)
                 }
             }
         }
-        self.desk.resume(number, .lost)
+        self.sharedState.resume(number, .lost)
     }
 
     /// Closes the connection to a supervisor, which exits after its last command.
@@ -193,10 +193,10 @@ package final class LocalSupervisor: Sendable {
                 do throws(Failure) {
                     let current = try self.connect(&link)
                     guard let failure = Self.write(bytes, to: current.line.socket) else {
-                        self.desk.waiting.withLock { $0[number]?.line = current.line }
+                        self.sharedState.waiting.withLock { $0[number]?.line = current.line }
                         if current.source.isCancelled {
                             // The supervisor exited after receiving the order, but before its waiter was registered.
-                            self.desk.lose(current.line)
+                            self.sharedState.lose(current.line)
                         }
                         return nil
                     }
@@ -227,12 +227,12 @@ package final class LocalSupervisor: Sendable {
         }
         let line = Line(socket)
         let source = DispatchSource.makeReadSource(fileDescriptor: socket, queue: Self.queue)
-        source.setEventHandler { [desk = self.desk] in
-            if !Self.read(from: line.socket, desk) {
+        source.setEventHandler { [sharedState = self.sharedState] in
+            if !Self.read(from: line.socket, sharedState) {
                 source.cancel()
             }
         }
-        source.setCancelHandler { [desk = self.desk] in desk.lose(line) }
+        source.setCancelHandler { [sharedState = self.sharedState] in sharedState.lose(line) }
         source.activate()
         let fresh = Link(line: line, source: source)
         link = fresh
@@ -257,7 +257,7 @@ package final class LocalSupervisor: Sendable {
     }
 
     /// Reads the pending messages, and returns whether the connection is still open.
-    private static func read(from socket: Int32, _ desk: SharedState) -> Bool {
+    private static func read(from socket: Int32, _ sharedState: SharedState) -> Bool {
         let size = MemoryLayout<supervisor_news>.stride
         var all = [supervisor_news](repeating: supervisor_news(), count: 64)
         // Read everything, which the number of orders bounds. Dispatch may signal a hang-up only once, even if messages
@@ -268,8 +268,8 @@ package final class LocalSupervisor: Sendable {
             guard count > 0 else {
                 return count < 0 && (errno == EAGAIN || errno == EINTR)
             }
-            for news in all.prefix(count / size) {
-                desk.resume(news.number, News(news))
+            for update in all.prefix(count / size) {
+                sharedState.resume(update.number, Update(update))
             }
         }
     }
@@ -302,16 +302,16 @@ package final class LocalSupervisor: Sendable {
     }
 }
 
-extension LocalSupervisor.News {
-    fileprivate init(_ news: supervisor_news) {
-        switch supervisor_word(UInt32(bitPattern: news.word)) {
-        case supervisor_exited: self = .ended(ReceiptEnding(status: news.status, cause: .exited))
-        case supervisor_timed_out: self = .ended(ReceiptEnding(status: news.status, cause: .timedOut))
-        case supervisor_stopped: self = .ended(ReceiptEnding(status: news.status, cause: .stopped))
+extension LocalSupervisor.Update {
+    fileprivate init(_ update: supervisor_news) {
+        switch supervisor_word(UInt32(bitPattern: update.word)) {
+        case supervisor_exited: self = .ended(ReceiptEnding(status: update.status, cause: .exited))
+        case supervisor_timed_out: self = .ended(ReceiptEnding(status: update.status, cause: .timedOut))
+        case supervisor_stopped: self = .ended(ReceiptEnding(status: update.status, cause: .stopped))
         case supervisor_stuck: self = .stuck
         case supervisor_sealed: self = .sealed
-        case supervisor_not_started: self = .notStarted(reason: String(cString: strerror(news.status)))
-        case supervisor_no_directory: self = .noDirectory(reason: String(cString: strerror(news.status)))
+        case supervisor_not_started: self = .notStarted(reason: String(cString: strerror(update.status)))
+        case supervisor_no_directory: self = .noDirectory(reason: String(cString: strerror(update.status)))
         default: self = .lost
         }
     }

@@ -142,10 +142,10 @@ private final class LocalShell: Sendable {
     ///
     /// A forced end is reported by the code that forced it.
     func settle(_ result: ShellResult) {
-        self.tell(result, isEnding: false)
+        self.deliver(result, isEnding: false)
     }
 
-    private func tell(_ result: ShellResult, isEnding: Bool) {
+    private func deliver(_ result: ShellResult, isEnding: Bool) {
         let waiting = self.state.withLock { state -> CheckedContinuation<ShellResult, Never>? in
             guard state.result == nil, state.isEnding == isEnding else {
                 return nil
@@ -170,17 +170,20 @@ private final class LocalShell: Sendable {
             return
         }
         guard let session = await self.session(within: grace) else {
-            self.tell(.broken(reason: "the start of the local shell was not confirmed before \(what)"), isEnding: true)
+            self.deliver(
+                .broken(reason: "the start of the local shell was not confirmed before \(what)"),
+                isEnding: true
+            )
             return
         }
         for signal in [SIGTERM, SIGKILL] {
             LocalProcesses.signal(signal, session: session)
             if await self.isGone(session, within: grace) {
-                self.tell(.ended(cause), isEnding: true)
+                self.deliver(.ended(cause), isEnding: true)
                 return
             }
         }
-        self.tell(
+        self.deliver(
             .broken(reason: "the local shell did not exit after \(what); its child processes may still be running"),
             isEnding: true
         )

@@ -13,7 +13,7 @@ final class SpareReceipts: Sendable {
     private struct State {
         var store: LocalReceiptStore?
         var incarnation: StoreIncarnation?
-        var folders: [LocalReceipt] = []
+        var directories: [LocalReceipt] = []
         /// The number created so far, which names each one.
         var count = 0
         var isFilling = false
@@ -30,17 +30,17 @@ final class SpareReceipts: Sendable {
 
     /// Creates the first spares, and removes those of an earlier engine.
     func prepare(_ store: LocalReceiptStore) {
-        let folder = Self.folder(of: store)
-        guard store.isOurs, let incarnation = store.incarnation, Self.make(folder) else {
+        let directory = Self.directory(of: store)
+        guard store.isOurs, let incarnation = store.incarnation, Self.make(directory) else {
             return
         }
-        for name in ThisMachine.names(in: folder) ?? [] where !name.hasPrefix(".") {
-            LocalReceipt(folder: "\(folder)/\(name)").remove()
+        for name in ThisMachine.names(in: directory) ?? [] where !name.hasPrefix(".") {
+            LocalReceipt(directory: "\(directory)/\(name)").remove()
         }
         self.state.withLock { state in
             state.store = store
             state.incarnation = incarnation
-            state.folders = []
+            state.directories = []
             state.isFilling = true
         }
         self.fill()
@@ -49,21 +49,21 @@ final class SpareReceipts: Sendable {
     /// Returns the cached incarnation while a spare proves that the store is unchanged, or `nil` if it must be read.
     func incarnation(of store: LocalReceiptStore) -> StoreIncarnation? {
         let (spare, incarnation) = self.state.withLock { state in
-            (state.store == store ? state.folders.last : nil, state.incarnation)
+            (state.store == store ? state.directories.last : nil, state.incarnation)
         }
-        return spare.flatMap { access($0.folder, F_OK) == 0 ? incarnation : nil }
+        return spare.flatMap { access($0.directory, F_OK) == 0 ? incarnation : nil }
     }
 
     func take(in store: LocalReceiptStore) -> LocalReceipt? {
-        self.state.withLock { $0.store == store ? $0.folders.popLast() : nil }
+        self.state.withLock { $0.store == store ? $0.directories.popLast() : nil }
     }
 
     /// Returns whether spares are missing and no refill is running.
     ///
     /// If so, the caller must call ``fill()``.
-    func mayFill() -> Bool {
+    func beginRefill() -> Bool {
         self.state.withLock { state in
-            guard !state.isFilling, state.store != nil, state.folders.count < Self.limit else {
+            guard !state.isFilling, state.store != nil, state.directories.count < Self.limit else {
                 return false
             }
             state.isFilling = true
@@ -81,45 +81,45 @@ final class SpareReceipts: Sendable {
         guard let spare = self.next(), spare.makeSpare() else {
             return false
         }
-        self.state.withLock { $0.folders.append(spare) }
+        self.state.withLock { $0.directories.append(spare) }
         return true
     }
 
     /// Removes the remaining spares and stops creating new ones.
     func end() {
-        let (store, folders) = self.making.withLock { _ in
+        let (store, directories) = self.making.withLock { _ in
             self.state.withLock { state in
                 defer {
                     state.store = nil
-                    state.folders = []
+                    state.directories = []
                 }
-                return (state.store, state.folders)
+                return (state.store, state.directories)
             }
         }
-        for spare in folders {
+        for spare in directories {
             spare.remove()
         }
         if let store {
-            rmdir(Self.folder(of: store))
+            rmdir(Self.directory(of: store))
         }
     }
 
     private func next() -> LocalReceipt? {
         self.state.withLock { state in
-            guard let store = state.store, state.folders.count < Self.limit else {
+            guard let store = state.store, state.directories.count < Self.limit else {
                 return nil
             }
             state.count += 1
-            return LocalReceipt(folder: "\(Self.folder(of: store))/\(state.count)")
+            return LocalReceipt(directory: "\(Self.directory(of: store))/\(state.count)")
         }
     }
 
     /// Returns the spares' directory, which is hidden from receipt listings.
-    private static func folder(of store: LocalReceiptStore) -> String {
-        "\(store.folder)/.spare"
+    private static func directory(of store: LocalReceiptStore) -> String {
+        "\(store.directory)/.spare"
     }
 
-    private static func make(_ folder: String) -> Bool {
-        mkdir(folder, 0o700) == 0 || errno == EEXIST
+    private static func make(_ directory: String) -> Bool {
+        mkdir(directory, 0o700) == 0 || errno == EEXIST
     }
 }

@@ -24,7 +24,7 @@ enum ThisMachine {
     }
 
     /// The start time of this process, in clock ticks.
-    static let ownBirth = process("self")?.birth ?? 0
+    static let ownStartTick = process("self")?.birth ?? 0
 
     struct Process {
         let state: Substring
@@ -58,12 +58,12 @@ enum ThisMachine {
 
     /// Returns the names in a directory, or `nil` if it cannot be read.
     static func names(in path: String) -> [String]? {
-        guard let folder = opendir(path) else {
+        guard let directory = opendir(path) else {
             return nil
         }
-        defer { closedir(folder) }
+        defer { closedir(directory) }
         var names: [String] = []
-        while let entry = readdir(folder) {
+        while let entry = readdir(directory) {
             names.append(
                 withUnsafePointer(to: &entry.pointee.d_name) { pointer in
                     pointer.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }

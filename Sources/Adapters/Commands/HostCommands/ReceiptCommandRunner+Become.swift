@@ -1,0 +1,57 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandReceipts
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Applies a command's user, directory and environment.
+extension ReceiptCommandRunner {
+    /// Returns a place's key.
+    ///
+    /// Each user of a host has separate receipts.
+    static func placeName(of node: Node) -> String {
+        guard let become = node.ssh?.become else {
+            return node.name.text
+        }
+        return "\(node.name.text) as \(become.user)"
+    }
+
+    static func store(of node: Node, family: String?) throws(ReceiptError) -> ReceiptStore {
+        let become = node.ssh?.become
+        return try ReceiptStore(
+            directory: (become?.receipts ?? ReceiptStore.defaultDirectory) + (family.map { "/\($0)" } ?? ""),
+            // The target user may have no login shell. The login user's shell reads the command line.
+            access: become == nil ? .loginShell : .direct,
+            become: become?.words ?? []
+        )
+    }
+
+    /// Returns the reason that switching users failed.
+    ///
+    /// The program sends a greeting before anything else, and none arrived.
+    static func refusalToBecome(
+        _ report: ReceiptReport,
+        _ status: Int32?,
+        _ errors: [UInt8],
+        at place: Place
+    ) -> String? {
+        guard let status, case .refused(.unsupportedShell) = report.answer else {
+            return nil
+        }
+        return LoginFailure(status: status, output: [], errors: errors).refusalToBecome(at: place)
+    }
+
+    static func parts(of act: Action) -> (words: [ShellWord], environment: [ReceiptCommand.Variable]) {
+        let setting = act.setting.environment.map { ReceiptCommand.Variable(name: $0.name, value: ShellWord($0.value)) }
+        switch act.command {
+        case .arguments(let arguments):
+            return (arguments.map { ShellWord($0) }, setting)
+        case .script(let text, let variables):
+            let own = variables.map { ReceiptCommand.Variable(name: $0.name, value: ShellWord($0.value)) }
+            return (ReceiptCommand.script(text), own + setting)
+        case .request: preconditionFailure("the driver hands requests to a request runner")
+        }
+    }
+}

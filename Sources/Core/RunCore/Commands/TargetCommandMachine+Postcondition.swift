@@ -1,0 +1,103 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// Runs `verify`, which shows that an action took effect, or that one in doubt did not.
+extension TargetCommandMachine {
+    mutating func proveOrFinish(
+        _ act: CopyOnWriteBox<Action>,
+        doubt: Doubt?,
+        _ step: StepMachine,
+        _ context: inout RunContext
+    ) {
+        guard step.planned.acting?.verify != nil else {
+            self.finish(.succeeded, reason: nil, step, &context)
+            return
+        }
+        guard !self.isStopping else {
+            self.finish(.cancelled, reason: "done, and stopped before it was verified", step, &context)
+            return
+        }
+        self.prove(PendingVerification(act: act, until: context.now + act.value.timeout, doubt: doubt), step, &context)
+    }
+
+    mutating func prove(_ proof: PendingVerification, _ step: StepMachine, _ context: inout RunContext) {
+        guard let verify = step.planned.acting?.verify else {
+            return
+        }
+        let targets = self.target.map { [$0] } ?? []
+        let timeout = min(max(verify.every, .seconds(1)), .seconds(5))
+        guard let order = ProbeRequest(verify.probe, targets: targets, timeout: timeout, context) else {
+            self.giveUp(proof, step, &context)
+            return
+        }
+        let request = context.nextRequest()
+        self.move(to: .verifying(proof, request), step, &context)
+        context.ask(for: .probe(request, order))
+    }
+
+    mutating func judge(
+        _ proof: PendingVerification,
+        _ reports: [ProbeReport],
+        _ step: StepMachine,
+        _ context: inout RunContext
+    ) {
+        guard let verify = step.planned.acting?.verify else {
+            return
+        }
+        let results = verify.probe.results(from: reports, for: self.target.map { [$0] } ?? [], context)
+        let result = results.first ?? .null
+        var proof = proof
+        let names: NamedValues = ["result": result, "results": .list(results)]
+        let isLastProbe = context.now + verify.every >= proof.until
+        switch context.verdict(on: verify.expect, with: names) {
+        case .holds:
+            self.finish(.succeeded, reason: proof.doubt.map { "\($0.reason); verified" }, step, &context)
+            return
+        case .fails:
+            proof.last =
+                isLastProbe
+                ? context.explanation(ofFalse: verify.expect, with: names) : "'\(verify.expect.text)' does not hold"
+            proof.isKnown = true
+        case .unknown(let why):
+            proof.last = context.explanation(ofUnknown: verify.expect, because: why)
+            proof.isKnown = false
+        }
+        guard !isLastProbe else {
+            self.giveUp(proof, step, &context)
+            return
+        }
+        self.move(to: .betweenProofs(proof, until: context.now + verify.every), step, &context)
+    }
+
+    /// Handles the timeout of `verify`.
+    ///
+    /// An action in doubt whose effect was seen to be absent did not happen, unless it may still run.
+    private mutating func giveUp(_ proof: PendingVerification, _ step: StepMachine, _ context: inout RunContext) {
+        guard let doubt = proof.doubt else {
+            let reason = "done, but not verified: \(proof.last)"
+            if step.planned.mayBeResent {
+                self.fail(.timedOut, reason: reason, step, &context)
+            } else {
+                let why =
+                    step.planned.state.retry == nil
+                    ? ""
+                    : context.wording(
+                        "; a completed command is not retried without 'repeat: safe'",
+                        firstRelease: "; what was done is not sent again without 'repeat: safe'"
+                    )
+                self.finish(.timedOut, reason: reason + why, step, &context)
+            }
+            return
+        }
+        if proof.isKnown, !doubt.mayStillRun {
+            self.fail(.failed, reason: "\(doubt.reason); it did not happen: \(proof.last)", step, &context)
+        } else {
+            let rest = doubt.mayStillRun ? "\(proof.last), and it may still run" : proof.last
+            self.undecided(proof.act, doubt.with(rest), step, &context)
+        }
+    }
+}

@@ -1,0 +1,93 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Monitoring
+import RunPlan
+import RunVocabulary
+import SelfhealEngine
+
+/// Persists cron occurrences before they have any effect, and checkpoints the monitor for the next daemon.
+extension Daemon {
+    /// The number of attempts to persist an occurrence, and the pause between them.
+    private static let acceptAttempts = 10
+    private static let acceptPause = Milliseconds.seconds(2)
+
+    func accept(_ runRequests: [RunRequest]) async {
+        defer { self.daemonHealth.update { $0.timesArriving -= 1 } }
+        for attempt in 1...Self.acceptAttempts {
+            do {
+                let taken = try await self.engine.take(runRequests.map { (runbook: $0.runbook, alert: $0.alert) })
+                self.daemonHealth.update { $0.arriving -= runRequests.count - taken.count }
+                if !taken.isEmpty {
+                    self.inbox.yield(.event(.alerted(taken, at: self.now)))
+                }
+                return
+            } catch {
+                let reason = EngineError(describing: error).message
+                self.log(.error, "store", "cannot store a due schedule, attempt \(attempt): \(reason)")
+                try? await Task.sleep(for: .milliseconds(Self.acceptPause.count), clock: .continuous)
+            }
+        }
+        self.daemonHealth.update { $0.arriving -= runRequests.count }
+        let names = Set(runRequests.map(\.runbook)).sorted().joined(separator: ", ")
+        let text = "The schedule of \(names) was due but could not be stored, so no run was started"
+        await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text))
+    }
+
+    /// The state of the monitor's last checkpoint.
+    struct MonitorCheckpoint {
+        static let pause = Duration.seconds(30)
+
+        var isMissing = true
+        /// The condition state that was last persisted.
+        var conditions: [String: ConditionSnapshot]?
+        var decisions: [String: [Decision]] = [:]
+        var last = ContinuousClock.now
+    }
+
+    /// Persists the decisions that have changed.
+    private func leave(_ decisions: [String: [Decision]], _ mark: inout MonitorCheckpoint) async {
+        guard decisions != mark.decisions else {
+            return
+        }
+        let known = mark.decisions
+        mark.decisions = decisions
+        for (runbook, latest) in decisions.sorted(by: { $0.key < $1.key }) where latest != known[runbook] {
+            do {
+                try await self.engine.setDecisions(latest, on: runbook)
+            } catch {
+                let reason = EngineError(describing: error).message
+                self.log(.error, "store", "cannot store the decision on '\(runbook)': \(reason)")
+            }
+        }
+    }
+
+    /// Persists the time up to which all cron occurrences were handled, excluding those that are still being stored.
+    func leave(_ mark: inout MonitorCheckpoint) async {
+        let reading = self.daemonHealth.now
+        if reading.conditions != mark.conditions, reading.timesHandled > Instant(milliseconds: 0) {
+            mark.conditions = reading.conditions
+            do {
+                try await self.engine.setConditions(reading.conditions)
+            } catch {
+                let reason = EngineError(describing: error).message
+                self.log(.error, "store", "cannot store the state of the trigger conditions: \(reason)")
+            }
+        }
+        await self.leave(reading.decisions, &mark)
+        guard reading.timesArriving == 0, reading.timesHandled > Instant(milliseconds: 0),
+            mark.isMissing || ContinuousClock.now - mark.last >= MonitorCheckpoint.pause
+        else {
+            return
+        }
+        mark.isMissing = false
+        mark.last = .now
+        do {
+            try await self.engine.setWatchedUntil(reading.timesHandled)
+        } catch {
+            let reason = EngineError(describing: error).message
+            self.log(.error, "store", "cannot store the time of the last schedule check: \(reason)")
+        }
+    }
+}

@@ -1,0 +1,103 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTPService
+import Logging
+import Monitoring
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// The daemon's HTTP listener.
+extension Daemon {
+    struct Listener: Sendable {
+        let httpRoutes: HTTPRoutes
+        let address: String
+        var server: HTTPServer
+    }
+
+    func openListener(_ httpRoutes: HTTPRoutes?) async throws(EngineError) -> Listener? {
+        guard let httpRoutes, let settings = self.engine.configuration.http else {
+            return nil
+        }
+        do {
+            let server = try await Self.listen(settings.address, settings.port, httpRoutes)
+            self.log(.info, "listening", "listening on \(settings.address), port \(server.port)")
+            return Listener(httpRoutes: httpRoutes, address: settings.address, server: server)
+        } catch {
+            throw EngineError("the HTTP server cannot start: \(error)")
+        }
+    }
+
+    private static func listen(
+        _ address: String,
+        _ port: Int,
+        _ httpRoutes: HTTPRoutes
+    ) async throws(HTTPServerError) -> HTTPServer {
+        try await HTTPServer.start(address: address, port: port, hooks: httpRoutes.hooks, routes: httpRoutes.table) {
+            httpRoutes.notFound($0)
+        }
+    }
+
+    /// The first and the longest delay before reopening the port.
+    ///
+    /// The delay doubles each time.
+    private static let firstPause = Duration.milliseconds(500)
+    private static let maxPause = Duration.seconds(60)
+    /// The delay is reset after the port has stayed open for this long.
+    private static let steadyAfter = Duration.seconds(600)
+
+    /// Reopens the port whenever it closes unexpectedly, until the daemon ends.
+    func keepListening(_ listener: Listener) async {
+        var listener = listener
+        var pause = Self.firstPause
+        var opened = ContinuousClock.now
+        while true {
+            await listener.server.untilClosed()
+            guard !Task.isCancelled else {
+                break
+            }
+            if ContinuousClock.now - opened >= Self.steadyAfter {
+                pause = Self.firstPause
+            }
+            let port = listener.server.port
+            let text = "the HTTP server stopped listening on \(listener.address), port \(port)"
+            self.daemonHealth.update { $0.listenerProblem = text }
+            self.metrics.closed()
+            self.log(.error, "listening_ended", "\(text); retrying in \(pause)")
+            let old = listener.server
+            guard let server = await self.reopen(listener, port, &pause) else {
+                break
+            }
+            await old.stop(grace: .zero)
+            listener.server = server
+            opened = .now
+            self.daemonHealth.update { $0.listenerProblem = nil }
+            self.log(.warning, "listening", "listening again on \(listener.address), port \(port)")
+        }
+        await listener.server.stop()
+    }
+
+    /// Retries with backoff until the daemon ends, and notifies operators of the first failed attempt.
+    private func reopen(_ listener: Listener, _ port: Int, _ pause: inout Duration) async -> HTTPServer? {
+        var hasNotified = false
+        while true {
+            try? await Task.sleep(for: pause, clock: .continuous)
+            guard !Task.isCancelled else {
+                return nil
+            }
+            pause = min(pause * 2, Self.maxPause)
+            do {
+                return try await Self.listen(listener.address, port, listener.httpRoutes)
+            } catch {
+                self.log(.error, "listening_ended", "\(error); retrying in \(pause)")
+                if !hasNotified {
+                    hasNotified = true
+                    let text = "The daemon cannot receive alerts: \(error). It keeps retrying."
+                    await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text))
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,96 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import Logging
+import Monitoring
+import RunCore
+import RunPlan
+import RunPorts
+import RunReports
+import RunVocabulary
+import SelfhealEngine
+import Synchronization
+
+/// Executes manual runs.
+extension Daemon {
+    func execute(_ manualRuns: ManualRun) async {
+        let run = manualRuns.binding.run
+        let runbook = manualRuns.binding.plan.runbook
+        let person = manualRuns.binding.requestedBy
+        do {
+            try await self.engine.create(manualRuns.binding, source: manualRuns.source)
+            let freeze = try await self.engine.freeze()
+            self.log(
+                .warning,
+                "run_began",
+                "run \(run) of '\(runbook)' started, requested by \(person)",
+                self.about(run.text)
+            )
+            manualRuns.follower.began(manualRuns.binding, freeze: freeze?.text)
+        } catch {
+            let reason = EngineError(describing: error).message
+            self.log(.error, "start_failed", "'\(runbook)' could not start for \(person): \(reason)")
+            self.inbox.yield(.event(.runEnded(run, .cancelled, at: self.now)))
+            manualRuns.decline(reason)
+            return
+        }
+        switch await self.drive(run, of: runbook, for: manualRuns) {
+        case .success(let outcome):
+            let doubt = try? await self.engine.doubts(leftBy: run)
+            manualRuns.follower.end(.ended(outcome, doubt: doubt?.text))
+        case .failure(let error): manualRuns.follower.end(.stopped(because: error.message))
+        }
+    }
+}
+
+extension ManualRun {
+    func event(at moment: Instant) -> MonitorEvent {
+        .asked(
+            self.binding.run,
+            runbook: self.binding.plan.runbook,
+            by: self.binding.requestedBy,
+            isAnyway: self.isAnyway,
+            locks: self.binding.plan.locks.map(\.name),
+            at: moment
+        )
+    }
+
+    func decline(_ reason: String) {
+        self.follower.end(.refused(ControlFailure(.invalid, reason, help: ControlFailure.anyway)))
+    }
+}
+
+/// Holds manual runs until the monitor decides whether they may start.
+final class ManualRunQueue: Sendable {
+    private let runs = Mutex<[RunID: ManualRun]>([:])
+
+    func add(_ run: ManualRun) {
+        self.runs.withLock { $0[run.binding.run] = run }
+    }
+
+    func take(_ run: RunID) -> ManualRun? {
+        self.runs.withLock { $0.removeValue(forKey: run) }
+    }
+}
+
+/// Forwards to two observers.
+struct CombinedObserver: RunObserver {
+    let first: any RunObserver
+    let second: any RunObserver
+
+    func happened(_ event: RunEvent, in run: RunID) {
+        self.first.happened(event, in: run)
+        self.second.happened(event, in: run)
+    }
+
+    func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
+        self.first.decided(effect, at: moment, in: run)
+        self.second.decided(effect, at: moment, in: run)
+    }
+
+    func printed(_ output: CommandOutput, in run: RunID) {
+        self.first.printed(output, in: run)
+        self.second.printed(output, in: run)
+    }
+}

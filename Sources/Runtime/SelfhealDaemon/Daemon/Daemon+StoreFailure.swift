@@ -1,0 +1,35 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Monitoring
+import RunVocabulary
+import SelfhealEngine
+
+/// Exits after a store failure.
+///
+/// The store accepts no writes until it is reopened, so the daemon could monitor but never act.
+extension Daemon {
+    /// The time allowed for notifying operators before the daemon exits.
+    private static let exitNoticeTimeout = Duration.seconds(20)
+
+    /// Returns whether the store has failed.
+    ///
+    /// If so, it notifies operators and exits, so that the service manager restarts the daemon.
+    func exitIfStoreFailed() async -> Bool {
+        guard let reason = self.engine.storeFailure else {
+            return false
+        }
+        self.daemonHealth.update { $0.failure = reason }
+        let text = "The daemon is exiting, because it cannot write to the store: \(reason)"
+        self.log(.error, "store", text)
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text)) }
+            group.addTask { try? await Task.sleep(for: Self.exitNoticeTimeout, clock: .continuous) }
+            await group.next()
+            group.cancelAll()
+        }
+        self.dependencies.giveUp(reason)
+        return true
+    }
+}

@@ -1,0 +1,86 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import HostCommands
+import Monitoring
+package import RunPlan
+package import RunPorts
+import RunReports
+import RunStorage
+package import RunVocabulary
+import SelfhealConfiguration
+
+/// Starts runs in the same flush that creates them.
+extension Engine {
+    /// The directory for the receipts of local commands.
+    var receiptDirectory: String {
+        "\(self.configuration.storeDirectory.absolutePath)/effects"
+    }
+
+    /// Persists a new run together with its first event, and drives it to its end.
+    ///
+    /// One flush covers both, so either the run exists and its first commands have begun, or nothing exists. `founded`
+    /// is called in between, and only if the run was persisted.
+    package func begin(
+        _ binding: RunBinding,
+        source: String,
+        answering alert: Int64?,
+        observer: any RunObserver,
+        waitsForLock: @Sendable (Bool) -> Void,
+        founded: @escaping @Sendable () -> Void
+    ) async throws -> RunOutcome {
+        guard binding.plan.locks.isEmpty else {
+            // The run must be visible to others while it waits.
+            try await self.create(binding, source: source, answering: alert)
+            founded()
+            return try await self.drive(binding.run, observer: observer, waitsForLock: waitsForLock)
+        }
+        let refusal = try await self.leftInDoubt(by: binding.plan.runbook).first?.text
+        let pin = StoredIncarnations.FirstPin(
+            receiptsIn: self.receiptDirectory,
+            term: Term(self.store.term),
+            of: self.supervisor
+        )
+        let founding = StoreLog.NewRun(
+            row: try self.row(of: binding, source),
+            alert: alert,
+            settings: try pin.map { [try $0.setting(of: binding.run)] } ?? [],
+            isDone: founded
+        )
+        return try await self.stopping(binding.run) {
+            try await self.execute(
+                binding,
+                secrets: try SecretReader.read(binding.secrets ?? [:]),
+                isFresh: true,
+                refusal: refusal,
+                log: StoreLog(store: self.store, founding: founding),
+                memory: StoredIncarnations(store: self.store, run: binding.run, first: pin),
+                observer: observer
+            )
+        }
+    }
+
+    /// The reason that the store accepts no more writes, or `nil`.
+    package var storeFailure: String? {
+        self.store.fault?.message
+    }
+
+    /// Checkpoints the store and calls `completion` with the failure, if any; nothing is written while it runs.
+    package func checkpoint(then completion: @escaping @Sendable (_ failure: String?) -> Void) {
+        self.store.checkpoint { completion($0?.message) }
+    }
+
+    /// Starts the local command supervisor in advance, so that the first command does not wait.
+    ///
+    /// Errors are reported when a command starts.
+    package func prepareLocalCommands() async {
+        self.supervisor.prepare()
+        _ = try? await self.family()
+        try? await self.completeLedger(for: self.configuration.watch.touch.unattended)
+        await ReceiptCommandRunner.prepareReceipts(
+            in: self.receiptDirectory,
+            term: Term(self.store.term),
+            supervisor: self.supervisor
+        )
+    }
+}

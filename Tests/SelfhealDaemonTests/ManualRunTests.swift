@@ -1,0 +1,132 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import Foundation
+import RunCore
+import RunPlan
+import RunStorage
+import RunTestSupport
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealDaemon
+import SelfhealEngine
+import SocketAPI
+import Testing
+
+/// Tests manual runs that are submitted to a daemon over its socket.
+@Suite struct ManualRunTests {
+    private static let slow = """
+        runbook: slow
+        parameters:
+          event: { type: string, default: none }
+          size: { type: enum, values: [small, large], default: small }
+        steps:
+          - id: allow
+            approve: { message: May we?, from: [role:sre], needed: 1, timeout: 15m, on_timeout: refused }
+        """
+
+    private func ask(
+        _ service: Service,
+        _ text: String,
+        _ parameters: [String: Fact],
+        isAnyway: Bool = false
+    ) async throws -> [RunProgress] {
+        let order = ManualRunOrder(
+            plan: try PlanFixture.plan(text),
+            parameters: parameters,
+            secrets: nil,
+            source: text,
+            isAnyway: isAnyway
+        )
+        let line = OperatorClient(configuration: service.engine.configuration)
+        var update: [RunProgress] = []
+        let isThere = try await line.follow(.carryOut(order)) { item in
+            update.append(item)
+            // Detach from a run that waits for approval.
+            guard case .happened(let kind, _, _) = item, text == Self.slow else {
+                return true
+            }
+            return kind != "run.started"
+        }
+        #expect(isThere)
+        return update
+    }
+
+    private func refusal(_ update: [RunProgress]) -> ControlFailure? {
+        update.compactMap { if case .refused(let refusal) = $0 { refusal } else { nil } }.first
+    }
+
+    @Test func `a manual run is executed, can be followed, and is known to the monitor`() async throws {
+        let directory = try Service.directory()
+        let service = try await Service(directory)
+        let runbook = try Service.runbook(directory)
+        let update = try await self.ask(service, runbook.source, ["event": .string("by hand")])
+        guard case .began(let binding, nil)? = update.first, case .ended(.succeeded, nil)? = update.last else {
+            Issue.record("it did not go well: \(update)")
+            return
+        }
+        var machine = RunMachine(binding: binding)
+        for case .happened(let kind, let at, let body) in update {
+            _ = try machine.handle(try RunEvent(EventRecord(kind: kind, at: at, body: Array(body.utf8))))
+        }
+        #expect(machine.outcome == .succeeded)
+        #expect(Service.ledger(directory) == ["by hand"])
+        let line = OperatorClient(configuration: service.engine.configuration)
+        let why = try await line.send(.why(runbook: "write_down"))
+        #expect(why.text.contains("requested run \(binding.run)"), "\(why)")
+        try await service.stop()
+    }
+
+    @Test func `an invalid request is refused with the reason, and nothing is stored`() async throws {
+        let directory = try Service.directory()
+        let service = try await Service(directory, people: true)
+        let missing = try await self.ask(service, Self.slow, ["size": .string("small")])
+        #expect(self.refusal(missing)?.text == "'event' is required; expected text")
+        let wrong = try await self.ask(service, Self.slow, ["event": .string("x"), "size": .string("huge")])
+        #expect(self.refusal(wrong)?.text == "'size' is required; expected one of small, large")
+        let steps = Self.slow.replacingOccurrences(of: "role:sre", with: "role:nobody")
+        let unfit = try await self.ask(service, steps, ["event": .string("x"), "size": .string("small")])
+        #expect(self.refusal(unfit)?.kind == .invalid)
+        #expect(try await service.engine.unfinished().isEmpty)
+        try await service.stop()
+    }
+
+    @Test func `a second run of a runbook is refused, and a run outlives its follower`() async throws {
+        let directory = try Service.directory()
+        let service = try await Service(directory, people: true)
+        let parameters: [String: Fact] = ["event": .string("x"), "size": .string("small")]
+        let first = try await self.ask(service, Self.slow, parameters)
+        guard case .began(let binding, _)? = first.first else {
+            Issue.record("it did not begin: \(first)")
+            return
+        }
+        let second = try await self.ask(service, Self.slow, parameters)
+        #expect(self.refusal(second)?.text == "'slow' is still running: \(binding.run)")
+        let third = try await self.ask(service, Self.slow, parameters, isAnyway: true)
+        #expect(self.refusal(third) == nil)
+        let line = OperatorClient(configuration: service.engine.configuration)
+        for run in try await service.engine.unfinished() {
+            #expect(try await line.send(.cancel(run: run.id, because: "the test is over")).isDone)
+        }
+        try await service.stop()
+    }
+
+    @Test func `an engine without a daemon accepts no runs`() async throws {
+        let directory = try Service.directory()
+        let engine = try Engine.open(try Service.configuration(directory))
+        let line = OperatorClient(configuration: engine.configuration)
+        let plan = try PlanFixture.plan(Self.slow)
+        let order = ManualRunOrder(plan: plan, parameters: [:], secrets: nil, source: "", isAnyway: false)
+        var update: [RunProgress] = []
+        let isThere = try await line.follow(.carryOut(order)) { item in
+            update.append(item)
+            return true
+        }
+        #expect(isThere)
+        #expect(self.refusal(update)?.kind == .noDaemon)
+        await engine.close()
+        let isStillThere = try await line.follow(.carryOut(order)) { _ in true }
+        #expect(!isStillThere)
+    }
+}
