@@ -37,7 +37,9 @@ internal import CLibcurl
         var dialogue = SMTPTranscript()
         /// The negotiated TLS version.
         var negotiatedProtocol: String?
-        /// The limit that was exceeded, if any. libcurl only knows that a callback failed.
+        /// The limit that was exceeded, if any.
+        ///
+        /// libcurl only knows that a callback failed.
         var excess: String?
     }
 

@@ -23,8 +23,9 @@ package final class TLSConnection: Sendable {
         }
     }
 
-    /// An idle handle. libcurl allows any one thread at a time to use a handle, so a user takes it out of the
-    /// connection first.
+    /// An idle handle.
+    ///
+    /// libcurl allows any one thread at a time to use a handle, so a user takes it out of the connection first.
     private struct Parked: @unchecked Sendable {
         let handle: EasyHandle
     }

@@ -8,7 +8,9 @@ internal import Glibc
 ///
 /// It is confined to that thread.
 @safe final class TransferLoop {
-    /// The maximum poll timeout in milliseconds. libcurl's timers shorten it, and no behaviour depends on it.
+    /// The maximum poll timeout in milliseconds.
+    ///
+    /// libcurl's timers shorten it, and no behaviour depends on it.
     private static let maxPollMilliseconds: Int32 = 1000
     /// Pause after a failed poll, in milliseconds, so that a broken descriptor cannot occupy the whole processor.
     private static let pauseAfterFailedPollMilliseconds: Int32 = 20

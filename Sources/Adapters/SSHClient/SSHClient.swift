@@ -18,7 +18,9 @@ package final class SSHClient: Sendable {
         ///
         /// sshd drops connections at random once ten are unauthenticated (`MaxStartups`).
         package var sessionsPerHost = 8
-        /// The number of commands that share one connection. sshd allows ten (`MaxSessions`).
+        /// The number of commands that share one connection.
+        ///
+        /// sshd allows ten (`MaxSessions`).
         package var channelsPerSession = 8
         /// How long an idle connection is kept.
         ///

@@ -326,7 +326,9 @@ extension YAMLErrorMessages {
         return nil
     }
 
-    /// Returns the range of an escape. libyaml points at the backslash, or at the digits after `\x`.
+    /// Returns the range of an escape.
+    ///
+    /// libyaml points at the backslash, or at the digits after `\x`.
     private func escapeSpan(at place: SourcePosition) -> SourceSpan {
         var start = place.offset
         if start < self.file.utf8.count, self.file.utf8[start] != 0x5C {

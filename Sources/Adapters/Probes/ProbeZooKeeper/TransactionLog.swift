@@ -51,7 +51,7 @@ package struct TransactionLog: Hashable, Sendable {
 
     /// Reads the last part of a log, which may begin in the middle of a record.
     ///
-    /// What comes before the first whole record is skipped, so damage there is not seen.
+    /// Bytes before the first whole record are skipped, so damage there is not detected.
     package init(lastPart bytes: [UInt8]) {
         guard let start = Self.firstRecord(in: bytes, from: 0) else {
             self.end = .noRecordFound

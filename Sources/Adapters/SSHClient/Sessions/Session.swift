@@ -95,7 +95,9 @@ final class Session: Sleeper {
         return max(self.capacity - self.channels.count { $0.tunnel == nil }, 0)
     }
 
-    /// The number of further tunnels allowed. sshd limits sessions per connection, but not forwarded channels.
+    /// The number of further tunnels allowed.
+    ///
+    /// sshd limits sessions per connection, but not forwarded channels.
     var freeTunnels: Int {
         guard self.state == .open, !self.isRetired else { return 0 }
         return max(Self.tunnelLimit - self.channels.count { $0.tunnel != nil }, 0)
