@@ -119,7 +119,7 @@ import Testing
         let text = Self.scenario("timeline: [{ at: 1s, cut: kafka2 }]\nuntil: 10m")
         let (result, diagnostics) = Simulation.run(plan, in: try SimulationFixture.scenario(text: text), seed: 1)
         #expect(result?.outcome == nil)
-        #expect(result?.timeline.contains { $0.text == "is unreachable" } ?? false)
+        #expect(result?.timeline.contains { $0.text == "has unknown health" } ?? false)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(612)])
     }
 

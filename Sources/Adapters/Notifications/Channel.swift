@@ -85,7 +85,7 @@ extension ChannelFailure {
         case 407: "check the user and password in 'proxy'"
         case 404, 410: "check the URL; the receiver may have been removed"
         case 408, 425, 429, 500...599: "it may accept the notification later"
-        default: "check what the receiver expects"
+        default: "check that the channel's kind, URL and headers suit the receiver"
         }
     }
 

@@ -63,7 +63,7 @@ extension StoreError {
         let owner = pid.map { "process \($0)" } ?? "another process"
         return Self(
             .heldByAnotherEngine(pid: pid),
-            "the store in \(directory.path) is in use by \(owner); only one engine can use a store at a time"
+            "the store in '\(directory.path)' is in use by \(owner); only one engine can use a store at a time"
         )
     }
 }

@@ -35,7 +35,9 @@ enum WriteValidator {
         try self.check("a run's identifier", run.id, upTo: JournalLimits.identifierBytes)
         let name = "run \(run.id)"
         guard row.plan.count <= JournalLimits.planBytes, row.source.utf8.count <= JournalLimits.planBytes else {
-            throw .invalid("\(name): plan or source is larger than \(JournalLimits.planBytes) bytes")
+            throw .invalid(
+                "\(name): the runbook or its compiled plan exceeds \(JournalLimits.planBytes) bytes; split the runbook"
+            )
         }
         try self.checkText("\(name): its plan", row.plan)
         if let inventory = row.inventory {

@@ -352,7 +352,7 @@ extension PropertyRules {
             : "the state of \(unknown.map(\.text).joined(separator: ", ")) was unknown"
         let text =
             "\(act.summary) on \(target) leaves \(left) voters known to be serving, but the quorum is "
-            + "\(needed): \(seen)"
+            + "\(needed) (\(seen))"
         return [Finding(property: .quorumIsNotBrokenByUs, text: text)]
     }
 }

@@ -132,7 +132,9 @@ struct JournalReader {
             return JournalReader(store: try SQLiteStore.open(directory: configuration.storeDirectory, mode: .readOnly))
         } catch {
             if case .noStore = error.code {
-                Terminal.printMessage("there are no runs yet: \(configuration.storeDirectory) has no store")
+                Terminal.printMessage(
+                    "there are no runs yet: the directory '\(configuration.storeDirectory)' has no store"
+                )
                 throw ExitCode.negativeResult
             }
             Terminal.printMessage(error.message)

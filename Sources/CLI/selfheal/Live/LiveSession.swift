@@ -155,7 +155,7 @@ struct LiveSession {
             let answer = try? await engine.answer(request)
             return "\(answer?.text ?? "the run cannot be cancelled now"); press Ctrl-C again to exit without waiting"
         } leave: {
-            "the run was interrupted; 'selfheal resume \(run)' collects the results of its running commands"
+            "the run was interrupted; continue it with 'selfheal resume \(run)'"
         }
     }
 }

@@ -36,7 +36,7 @@ package struct HealthModel: Hashable, Sendable {
             switch self {
             case .up: "is up"
             case .down: "is down"
-            case .unknown: "is unreachable"
+            case .unknown: "has unknown health"
             }
         }
     }

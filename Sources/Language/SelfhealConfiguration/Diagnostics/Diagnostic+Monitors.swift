@@ -148,7 +148,7 @@ extension Diagnostic {
             severity: .error,
             message: "no node has the role '\(role)'",
             span: span,
-            help: "available: \(known.joined(separator: ", "))"
+            help: known.isEmpty ? "give a node this role under 'roles:'" : "available: \(known.joined(separator: ", "))"
         )
     }
 }

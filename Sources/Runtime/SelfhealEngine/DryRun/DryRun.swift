@@ -104,11 +104,11 @@ package struct DryRun {
     /// Returns as many votes as the gate needs, from eligible approvers.
     private func approvals(of gate: Gate, at moment: Instant) -> [RunEvent] {
         (1...gate.needed).map { number in
-            let person = PersonName("somebody-\(number)")
+            let person = PersonName("approver-\(number)")
             let roles = gate.from.compactMap { if case .role(let role) = $0 { role } else { nil } }
             let named = gate.from.compactMap { if case .person(let name) = $0 { name } else { nil } }
             let who = roles.isEmpty && number <= named.count ? named[number - 1] : person
-            let vote = Vote(person: who, roles: roles, decision: .granted, digest: gate.digest, comment: "supposed")
+            let vote = Vote(person: who, roles: roles, decision: .granted, digest: gate.digest, comment: "assumed")
             return .voted(gate.step, vote, at: moment)
         }
     }
