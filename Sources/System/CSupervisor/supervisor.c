@@ -60,7 +60,7 @@ struct command {
     /// The number of processes that the last check found in the session.
     int members;
     /// The outcome, or the expected outcome during termination.
-    enum supervisor_word word;
+    enum supervisor_outcome word;
     int has_exited;
     int status;
     int is_stuck;
@@ -76,8 +76,8 @@ static int is_engine_connected = 1;
 /// The time of the next check.
 static long long next_check;
 
-static void report(uint32_t number, enum supervisor_word word, int status) {
-    struct supervisor_news news = {.number = number, .word = word, .status = status};
+static void report(uint32_t number, enum supervisor_outcome word, int status) {
+    struct supervisor_report news = {.number = number, .word = word, .status = status};
     // Never block here. An engine that misses this message reads the receipt instead.
     send(engine_socket, &news, sizeof news, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
@@ -122,7 +122,7 @@ struct launch {
     char **variables;
     /// Written by the child, which shares this process's memory until it calls exec.
     volatile int failure;
-    volatile enum supervisor_word word;
+    volatile enum supervisor_outcome word;
     volatile long long birth;
 };
 

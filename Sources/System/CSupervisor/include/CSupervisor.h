@@ -29,7 +29,7 @@ struct supervisor_order {
     uint32_t variables;
 };
 
-enum supervisor_word {
+enum supervisor_outcome {
     /// The command exited. As in a shell, `status` is 128 plus the signal number if a signal ended it.
     supervisor_exited = 1,
     /// The command timed out or was stopped, and its session is empty.
@@ -45,9 +45,9 @@ enum supervisor_word {
     supervisor_no_directory = 7,
 };
 
-struct supervisor_news {
+struct supervisor_report {
     uint32_t number;
-    /// A `supervisor_word`.
+    /// A `supervisor_outcome`.
     int32_t word;
     int32_t status;
 };

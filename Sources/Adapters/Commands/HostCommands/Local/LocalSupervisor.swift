@@ -258,8 +258,8 @@ package final class LocalSupervisor: Sendable {
 
     /// Reads the pending messages, and returns whether the connection is still open.
     private static func read(from socket: Int32, _ sharedState: SharedState) -> Bool {
-        let size = MemoryLayout<supervisor_news>.stride
-        var all = [supervisor_news](repeating: supervisor_news(), count: 64)
+        let size = MemoryLayout<supervisor_report>.stride
+        var all = [supervisor_report](repeating: supervisor_report(), count: 64)
         // Read everything, which the number of orders bounds. Dispatch may signal a hang-up only once, even if messages
         // precede it.
         while true {
@@ -303,8 +303,8 @@ package final class LocalSupervisor: Sendable {
 }
 
 extension LocalSupervisor.Update {
-    fileprivate init(_ update: supervisor_news) {
-        switch supervisor_word(UInt32(bitPattern: update.word)) {
+    fileprivate init(_ update: supervisor_report) {
+        switch supervisor_outcome(UInt32(bitPattern: update.word)) {
         case supervisor_exited: self = .ended(ReceiptEnding(status: update.status, cause: .exited))
         case supervisor_timed_out: self = .ended(ReceiptEnding(status: update.status, cause: .timedOut))
         case supervisor_stopped: self = .ended(ReceiptEnding(status: update.status, cause: .stopped))
