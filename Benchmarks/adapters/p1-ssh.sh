@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Selfheal's side of a comparison of commands over SSH. SELFHEAL names the release build; EngineBenchmark lies beside it.
+# Selfheal's side of a comparison of commands over SSH. SELFHEAL names the release build; EngineBenchmark is in the same directory.
 #   MODE TIMES CONFIG NAME…   `true` on every named host, TIMES times each; MODE is cold (a connection for each command) or warm
-# CONFIG is an ssh_config; hosts, key, user, port and known hosts are taken from it. LAYER says what is around a command:
+# CONFIG is an ssh_config; hosts, key, user, port and known hosts are taken from it. LAYER selects what wraps a command:
 #   exchange (default)   nothing: the same job as the bare clients
-#   receipt              the wrapper that makes it happen once
-#   run                  that, as the steps of one journaled run
+#   receipt              the receipt wrapper
+#   run                  the receipt wrapper, in one journaled run
 set -euo pipefail
 selfheal=${SELFHEAL:?name the selfheal binary}
 engine=$(dirname "$selfheal")/EngineBenchmark

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Selfheal's side of a comparison of probers. SELFHEAL names the release build; WatchBenchmark lies beside it.
-#   COUNT PORT WIDTH        looks once at COUNT targets on 127.0.0.77, PORT and those behind it, WIDTH at a time: connect, "ruok", "imok"
-# It is the real daemon that looks, over a store of its own: its schedule, its tasks, its opinions of nodes and its metrics are in the figures.
+# Selfheal's side of a comparison of probers. SELFHEAL names the release build; WatchBenchmark is in the same directory.
+#   COUNT PORT WIDTH        probes COUNT consecutive ports from 127.0.0.77:PORT once, WIDTH at a time: connect, "ruok", "imok"
+# The real daemon probes, with its own store, so the results include its scheduler, health model and metrics.
 set -euo pipefail
 selfheal=${SELFHEAL:?name the selfheal binary}
 

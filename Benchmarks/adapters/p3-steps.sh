@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Selfheal's side of a comparison of durable steps. SELFHEAL names the release build; EngineBenchmark lies beside it.
+# Selfheal's side of a comparison of durable steps. SELFHEAL names the release build; EngineBenchmark is in the same directory.
 #   seq STEPS               one run of STEPS trivial steps
 #   conc RUNS STEPS         RUNS runs at once, of STEPS trivial steps each
 #   crash LEDGER STEPS MS   runs or resumes a run whose steps write "start i", wait MS milliseconds and write "end i"
@@ -14,7 +14,7 @@ crash)
     ledger=$(realpath "$2")
     folder=$ledger.selfheal
     configuration=$folder/selfheal.yaml
-    # With the ledger there is a run to go on with; without one, what an earlier trial left is of no use.
+    # A ledger means that there is a run to resume. Without one, the store of an earlier trial is deleted.
     if [ -e "$ledger" ]; then
         exec "$selfheal" resume --config "$configuration"
     fi

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Selfheal's side of a comparison of triggers. SELFHEAL names the release build.
 #   serve PORT STATE_DIR OUT     takes Alertmanager's messages at http://127.0.0.1:PORT/alertmanager until it is killed; each alert starts a run whose
-#                                first step appends "<labels.event_id> <nanoseconds>" to OUT. What STATE_DIR has from an earlier life is gone on with.
+#                                first step appends "<labels.event_id> <nanoseconds>" to OUT. Unfinished runs in STATE_DIR are resumed.
 # The command is Benchmarks/TriggerFloor, which FLOOR names; with SCRIPT=1 it is a shell script that starts date.
 set -euo pipefail
 selfheal=${SELFHEAL:?name the selfheal binary}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures and judges `selfheal check` on files in another tool's shape.
+# Measures `selfheal check` on files in another tool's shape.
 #   p5-authoring.sh check FILE      translates FILE to a runbook and checks it
 # FILE has `name:` and `steps:` with `probe: { tcp, send, expect }`, `hosts:` with `run: [words]`, `wait_for: { tcp, every, timeout }`. The runbook has the
 # same steps with the same keys on the same lines, where the language has them, so that the places of mistakes can be compared.
@@ -20,7 +20,7 @@ fi
 mkdir --parents "$folder"
 trap 'rm -f "$runbook.new"' EXIT
 
-# One line becomes one line. What would be one more goes behind its step, and the targets behind all steps, where they move nothing.
+# Each line stays one line. Extra keys go at the end of their step, and the targets after all steps, so that no line moves.
 sed -E \
     -e 's/^name: /runbook: /' \
     -e "s/^( +)probe: \{ tcp: '[^']*', send: ruok, expect: imok \}/\1probe: { targets: zk, zookeeper: { ask: [srvr] } }/" \

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Selfheal's side of a comparison of explicit-state checkers. SELFHEAL names the release build; CheckerBenchmark lies beside it.
+# Selfheal's side of a comparison of explicit-state checkers. SELFHEAL names the release build; CheckerBenchmark is in the same directory.
 #   check B E F C           explores the lease protocol for B brokers, E epochs, F faults and C crashes; prints one line of JSON
 set -euo pipefail
 selfheal=${SELFHEAL:?name the selfheal binary}
