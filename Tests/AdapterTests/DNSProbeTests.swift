@@ -126,7 +126,7 @@ import Testing
     @Test func `an invalid name and a missing name server are reported`() async throws {
         for name in ["", "a..b", String(repeating: "a", count: 64), "ä.example", "a b"] {
             let facts = try await Self.healthCheck(name, of: "127.0.0.1:1")
-            #expect(facts["answered"] == nil && facts.problemText.contains("no name"), "\(facts)")
+            #expect(facts["answered"] == nil && facts.problemText.contains("not a valid DNS name"), "\(facts)")
         }
         let lost = try await Self.healthCheck("a.example", of: nil)
         #expect(lost["answered"] == nil && lost.problemText.contains("'/dev/null' lists no name server"), "\(lost)")

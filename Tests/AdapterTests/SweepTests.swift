@@ -186,7 +186,7 @@ import Testing
             Issue.record("it was done, and nobody can tell any more: \(asked)")
             return
         }
-        #expect(reason.contains("swept"))
+        #expect(reason.contains("cleanup of old receipts"))
         // The clock goes back by a year, so the action appears to be in the future.
         place.calendar.wait(days: -365)
         let early = try await place.engine("20260101-old", term: 3).inquire(old.act, on: place.node)

@@ -62,9 +62,9 @@ import Testing
     }
 
     @Test(arguments: [
-        ("relative/folder", 3, 3, "is not an absolute path"),
-        ("/tmp/two words", 3, 3, "choose another one"),
-        ("/tmp/../etc", 3, 3, "choose another one"),
+        ("relative/folder", 3, 3, "must be an absolute path"),
+        ("/tmp/two words", 3, 3, "choose another directory"),
+        ("/tmp/../etc", 3, 3, "choose another directory"),
         ("/tmp/lab", 4, 3, "3 or 5 members"),
         ("/tmp/lab", 3, 10, "be 0 to 9"),
     ])
