@@ -89,7 +89,7 @@ import Testing
 
     @Test(
         arguments: [
-            ([0x7F, 0xFF, 0xFF, 0xFF], "the length 2147483647"), ([0xFF, 0xFF, 0xFF, 0xFE], "a length of -2"),
+            ([0x7F, 0xFF, 0xFF, 0xFF], "the length 2147483647"), ([0xFF, 0xFF, 0xFF, 0xFE], "the length -2"),
             ([0, 0, 0, 0], "the length 0"), ([0x15, 3, 3, 0, 2, 2, 0x46], "speaks TLS"),
             (Array("HTTP/1.1 400 Bad Request\r\n\r\n".utf8), "speaks HTTP"),
             (Array("SSH-2.0-x\r\n".utf8), "speaks SSH"),
