@@ -73,13 +73,13 @@ package struct RunReport {
         if !settings.isEmpty {
             lines.append("settings     \(settings.joined(separator: ", "))")
         }
-        let nobody = style.isDriven ? "" : "; interrupted, continue it with 'selfheal resume \(self.run)'"
+        let resumeHint = style.isDriven ? "" : "; interrupted, continue it with 'selfheal resume \(self.run)'"
         let left = LeftInDoubt(
             run: self.run,
             runbook: self.binding.plan.runbook,
             doubts: self.machine.leftInDoubt
         )
-        lines.append("outcome      \(self.machine.outcome?.rawValue ?? "unfinished: \(self.status)\(nobody)")")
+        lines.append("outcome      \(self.machine.outcome?.rawValue ?? "unfinished: \(self.status)\(resumeHint)")")
         if !left.doubts.isEmpty {
             lines.append("in doubt     \(left.text)")
         }
