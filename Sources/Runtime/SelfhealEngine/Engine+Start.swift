@@ -21,6 +21,7 @@ extension Engine {
     ///
     /// One flush covers both, so either the run exists and its first commands have begun, or nothing exists. `founded`
     /// is called in between, and only if the run was persisted.
+    @_optimize(none)  // The optimizer of Swift 6.3 crashes on this function.
     package func begin(
         _ binding: RunBinding,
         source: String,
