@@ -214,9 +214,8 @@ let package = Package(
             "Adapters/Probes/LiveProbes",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "PostgresClient",
-                "ProbeKafka",
-                "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary",
-                "SSHClient", "SecretSources", "SystemIO",
+                "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunVocabulary", "SSHClient", "SecretSources", "SystemIO",
             ]
         ),
         wrapper("Adapters/PostgresClient", ["CLibpq", "RunVocabulary"]),

@@ -27,7 +27,7 @@ final class SudoHost: @unchecked Sendable {
         let mark = UUID().uuidString.prefix(8).lowercased()
         self.directory = URL(filePath: "/tmp/selfheal-sudo-\(mark)")
         (self.login, self.service, self.forbidden) = ("shl\(mark)", "shs\(mark)", "shf\(mark)")
-        self.port = UInt16.random(in: 20_000..<32_000)
+        self.port = try TestServer.freePort()
         try FileManager.default.createDirectory(at: self.directory, withIntermediateDirectories: true)
         for user in [self.login, self.service, self.forbidden] {
             // Like real service accounts, this one has no login shell.
@@ -50,8 +50,11 @@ final class SudoHost: @unchecked Sendable {
         ]
         try (lines.joined(separator: "\n") + "\n").write(toFile: self.file("config"), atomically: true, encoding: .utf8)
         self.daemon = try startProgram("/usr/sbin/sshd", ["-D", "-f", self.file("config"), "-E", self.file("log")])
-        try await self.wait {
-            (try? String(contentsOfFile: self.file("log"), encoding: .utf8))?.contains("listening") ?? false
+        var log: String { (try? self.text("log")) ?? "" }
+        do {
+            try await self.wait { log.contains("Server listening") }
+        } catch {
+            throw Failure(description: "sshd did not start on port \(self.port): \(log)")
         }
     }
 
@@ -94,7 +97,7 @@ final class SudoHost: @unchecked Sendable {
             if holds() { return }
             try await Task.sleep(for: .milliseconds(10))
         }
-        throw Failure(description: "it did not come to be")
+        throw Failure(description: "the condition was not met within 90 s")
     }
 
     private static func run(_ words: [String]) throws {

@@ -3,6 +3,7 @@
 
 import Foundation
 import SSHClient
+import Synchronization
 import TestSupport
 
 /// A real sshd on loopback, with a temporary directory that is removed with it.
@@ -179,11 +180,18 @@ final class TestServer: @unchecked Sendable {
         (try? String(contentsOfFile: "/proc/\(process)/comm", encoding: .utf8))?.hasPrefix("sshd") ?? false
     }
 
-    /// Returns a free port below the ephemeral range, so that no other test's socket takes it before the caller binds
-    /// it.
+    /// The ports below the ephemeral range, which no other test's socket takes before the caller binds them.
+    private static let ports: Range<UInt16> = 12_000..<32_000
+    /// The start is random, so that two test processes are unlikely to meet.
+    private static let nextPort = Mutex(Int.random(in: 0..<ports.count))
+
+    /// Returns a free port that no other caller in this process gets.
     static func freePort() throws -> UInt16 {
         for _ in 0..<100 {
-            let port = UInt16.random(in: 12_000..<32_000)
+            let port = self.nextPort.withLock { next in
+                next = (next + 1) % self.ports.count
+                return self.ports.lowerBound + UInt16(next)
+            }
             if !self.canConnect(to: port) { return port }
         }
         throw POSIXError(.EADDRINUSE)

@@ -15,6 +15,8 @@ package final class ScriptedServer: Sendable {
     }
 
     package let port: UInt16
+    /// Keeps the port after ``stop()``, so that another test's server cannot answer in its place.
+    private let reservation: ClosedPort
     private let listener: CInt
     private let state = Mutex(State())
 
@@ -25,19 +27,22 @@ package final class ScriptedServer: Sendable {
         receiveBuffer: CInt? = nil,
         _ script: @escaping @Sendable (_ connection: ScriptedConnection, _ number: Int) -> Void
     ) throws {
+        let reservation = try ClosedPort()
         let listener = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
         guard listener >= 0 else { throw POSIXError(.EMFILE) }
+        var isReusable: CInt = 1
+        setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &isReusable, socklen_t(MemoryLayout<CInt>.size))
         if var receiveBuffer {
             setsockopt(listener, SOL_SOCKET, SO_RCVBUF, &receiveBuffer, socklen_t(MemoryLayout<CInt>.size))
         }
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
-        var length = socklen_t(MemoryLayout<sockaddr_in>.size)
+        address.sin_port = reservation.port.bigEndian
+        let length = socklen_t(MemoryLayout<sockaddr_in>.size)
         let isListening = withUnsafeMutablePointer(to: &address) { pointer in
             pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address in
                 bind(listener, address, length) == 0 && listen(listener, 64) == 0
-                    && getsockname(listener, address, &length) == 0
             }
         }
         guard isListening else {
@@ -45,7 +50,8 @@ package final class ScriptedServer: Sendable {
             throw POSIXError(.EADDRINUSE)
         }
         self.listener = listener
-        self.port = UInt16(bigEndian: address.sin_port)
+        self.reservation = reservation
+        self.port = reservation.port
         Thread { self.accept(script) }.start()
     }
 
