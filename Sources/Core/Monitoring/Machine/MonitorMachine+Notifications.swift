@@ -85,6 +85,23 @@ extension MonitorMachine {
             && self.flaps.flapping.isDisjoint(with: runbook.scope)
     }
 
+    /// Notifies a run, once, that its condition is no longer true.
+    ///
+    /// The run continues, because its own probes decide whether it is still needed.
+    mutating func notifyOfResolvedTriggers() {
+        for index in self.runs.indices
+        where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasNotified {
+            let run = self.runs[index]
+            guard let runbook = self.runbooks.first(where: { $0.name == run.runbook }),
+                let over = runbook.end(of: run.subject)
+            else {
+                continue
+            }
+            self.runs[index].wasNotified = true
+            self.effects.append(.note(.cleared(run.run, over)))
+        }
+    }
+
     mutating func logConnectivity() {
         let isConnectivitySuspect = GuardRails.isConnectivitySuspect(self.health, of: self.schedule.nodes.count)
         guard isConnectivitySuspect != self.wasConnectivitySuspect else {

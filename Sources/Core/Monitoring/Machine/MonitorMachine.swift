@@ -29,12 +29,12 @@ package struct MonitorMachine: Hashable, Sendable {
     var alerts = AlertQueue()
     /// The occurrence counts of alerts that must occur several times, by runbook.
     var occurrences: [String: OccurrenceCounter] = [:]
-    private var timetable: CronTriggers
+    private(set) var timetable: CronTriggers
     private let watchedUntil: Instant?
     private(set) var flaps = FlapDetector()
     private var rounds: ProbeRoundCounter
     private var heartbeatAt: Instant?
-    private var zones: [String: ZoneRules]
+    private(set) var zones: [String: ZoneRules]
     var decisions: [String: Decision] = [:] {
         didSet { self.decided = self.runbooks.map { self.decisions[$0.name]?.kind } }
     }
@@ -53,11 +53,11 @@ package struct MonitorMachine: Hashable, Sendable {
     var afterwards: [Start: Afterwards] = [:]
     var runs: [KnownRun]
     package private(set) var freeze: Freeze?
-    private var load: LoadReading?
+    private(set) var load: LoadReading?
     private(set) var began = Instant(milliseconds: 0)
     /// The last time that conditions inherited earlier state, at startup or after an inventory change.
     private(set) var inheritedAt = Instant(milliseconds: 0)
-    private var clockOffset = Milliseconds.zero
+    private(set) var clockOffset = Milliseconds.zero
     /// Alerts that match no runbook since a configuration change, with the end of their grace period.
     var unmatchedAlerts: [Stray] = []
     /// The time of the last planned-run notification for each runbook in observe mode.
@@ -409,25 +409,6 @@ package struct MonitorMachine: Hashable, Sendable {
         }
     }
 
-    /// Describes a runbook's next and missed cron occurrences, flapping nodes and alert counts, or returns `nil` if
-    /// there are none.
-    package func outlook(of runbook: String) -> String? {
-        let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
-        let flaps = self.flaps.flapping.intersection(scope).sorted { $0.text < $1.text }.prefix(Self.namesShown)
-            .compactMap { self.flaps.text($0, self.settings) }
-        let texts =
-            [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
-            + self.alertCounts(of: runbook)
-        return texts.isEmpty ? nil : texts.joined(separator: "; ")
-    }
-
-    /// The maximum number of flapping nodes to name.
-    private static let namesShown = 5
-
-    package var flappingNodes: Set<NodeName> {
-        self.flaps.flapping
-    }
-
     private mutating func healthChecked(_ reports: [ProbeReport], by monitor: String) {
         for report in reports {
             // Ignore a node that was removed in the meantime.
@@ -470,38 +451,6 @@ package struct MonitorMachine: Hashable, Sendable {
                 "\(text). Its health counts as unknown until it is stable, so it triggers no runs."
             )
         }
-    }
-
-    /// Notifies a run, once, that its condition is no longer true.
-    ///
-    /// The run continues, because its own probes decide whether it is still needed.
-    private mutating func notifyOfResolvedTriggers() {
-        for index in self.runs.indices
-        where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasNotified {
-            let run = self.runs[index]
-            guard let runbook = self.runbooks.first(where: { $0.name == run.runbook }),
-                let over = runbook.end(of: run.subject)
-            else {
-                continue
-            }
-            self.runs[index].wasNotified = true
-            self.effects.append(.note(.cleared(run.run, over)))
-        }
-    }
-
-    var guardRails: GuardRails {
-        GuardRails(
-            settings: self.settings,
-            freeze: self.freeze,
-            load: self.load,
-            runs: self.runs,
-            starting: self.starting.map { start, beginning in
-                GuardRails.Coming(runbook: start.runbook, locks: beginning.isAsked ? [] : beginning.locks)
-            },
-            health: self.health,
-            maintenance: Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset),
-            watched: self.schedule.nodes.count
-        )
     }
 
     /// Returns whether the guard rails have their inputs, and requests the missing ones at once.

@@ -11,8 +11,8 @@ package struct WatchedRunbook: Hashable, Sendable {
     package let parameters: [String: Fact]
     /// The reason that it needs approval despite `autonomy: automatic`, or `nil` if its tests allow unattended runs.
     package var objection: String?
-    private var watches: [TriggerEvaluator]
-    private var findings: [TriggerEvaluator.Finding]
+    private(set) var watches: [TriggerEvaluator]
+    private(set) var findings: [TriggerEvaluator.Finding]
     /// The time at which its conditions were last evaluated.
     ///
     /// No trigger counts as resolved before then.
@@ -22,14 +22,14 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// The minimum interval between evaluations; see ``pause(forNodes:)``.
     private let pause: Milliseconds
     /// The occurrence counts of conditions that must become true several times.
-    private var occurrences = OccurrenceCounter()
+    private(set) var occurrences = OccurrenceCounter()
     private var episodes: Episodes
     /// The triggers that have fired and are not yet handled, one for each subject.
     private(set) var fired: [Int] = []
     /// The conditions that have fired but can still be inhibited, with their firing times.
-    private var patient: [Int: Instant] = [:]
+    private(set) var patient: [Int: Instant] = [:]
     /// The time at which each condition was last inhibited.
-    private var inhibitedAt: [Int: Instant] = [:]
+    private(set) var inhibitedAt: [Int: Instant] = [:]
     private var inhibitRules: InhibitRules
     /// The conditions that are unknown.
     var silences = UnknownConditions()
@@ -413,83 +413,6 @@ package struct WatchedRunbook: Hashable, Sendable {
             + "true\(subject == nil ? "" : " for these parameters")"
     }
 
-    /// The kind that ``idleDecision(at:)`` would return.
-    var idleKind: Decision.Kind {
-        guard self.patient.isEmpty else {
-            return .holding
-        }
-        var kind = Decision.Kind.quiet
-        for finding in self.findings {
-            switch finding {
-            case .holding: return .holding
-            case .unknown: kind = .unknown
-            case .quiet, .fired, .spent: break
-            }
-        }
-        return kind
-    }
-
-    /// Returns the decision to report while nothing has fired.
-    func idleDecision(at moment: Instant) -> Decision {
-        for (watch, finding) in zip(self.watches, self.findings) {
-            if case .holding(let since, let until) = finding {
-                let held = moment.elapsed(since: since)
-                return self.decision(
-                    .holding,
-                    at: moment,
-                    "'\(watch.trigger.condition.text)' is pending for \(held.rounded) of "
-                        + "\(watch.trigger.holdsFor) (\(until.elapsed(since: moment).rounded) left)"
-                )
-            }
-        }
-        if let (index, firedAt) = self.patient.min(by: { $0.key < $1.key }),
-            let unless = self.watches[index].trigger.unless
-        {
-            let rest = (firedAt + unless.within).elapsed(since: moment).rounded
-            let condition = self.watches[index].trigger.condition.text
-            return self.decision(
-                .holding,
-                at: moment,
-                "'\(condition)' is true; the run starts in \(rest) unless \(unless.words)"
-            )
-        }
-        for (watch, finding) in zip(self.watches, self.findings) {
-            if case .unknown(let reason) = finding {
-                return self.decision(
-                    .unknown,
-                    at: moment,
-                    "'\(watch.trigger.condition.text)' is unknown: \(reason)"
-                )
-            }
-        }
-        let conditions = self.watches.indices.map { index in
-            let trigger = self.watches[index].trigger
-            let counted = self.occurrences.text(index, trigger.times, at: moment)
-            return (counted ?? self.idleReason(of: index)).map { "'\(trigger.condition.text)' \($0)" }
-                ?? self.watches[index].explanation
-        }
-        let alerts = (self.plan.alerts ?? []).map {
-            $0.kind == .cron ? "'\($0.text)' is not due" : "no '\($0.text)' is waiting"
-        }
-        return self.decision(.quiet, at: moment, (conditions + alerts).joined(separator: ", "))
-    }
-
-    /// Returns the reason that a true condition starts no run, or `nil` if it is not true.
-    private func idleReason(of index: Int) -> String? {
-        guard let since = self.watches[index].holdsSince else {
-            return nil
-        }
-        let firedAt = since + self.watches[index].trigger.holdsFor
-        guard let unless = self.watches[index].trigger.unless, let called = self.inhibitedAt[index], called >= firedAt
-        else {
-            return "is true, and was already handled"
-        }
-        return "is true, but was inhibited by '\(unless.text)'"
-    }
-
-    func decision(_ kind: Decision.Kind, at moment: Instant, _ reason: String) -> Decision {
-        Decision(runbook: self.name, kind: kind, at: moment, reason: reason)
-    }
 }
 
 /// A boxed plan.
@@ -508,24 +431,5 @@ private final class PinnedPlan: Hashable, Sendable {
 
     func hash(into hasher: inout Hasher) {
         hasher.combine(self.plan.runbook)
-    }
-}
-
-extension Plan {
-    /// Returns the reason that the plan cannot be started automatically, or `nil`.
-    package func monitoringObstacle(_ settings: MonitorSettings) -> String? {
-        let alerts = self.alerts ?? []
-        guard !self.triggers.isEmpty || !alerts.isEmpty else {
-            return "it has no 'triggers:', so nothing would ever start it"
-        }
-        if let parameter = self.firstUnsuppliedParameter {
-            let what = parameter.kind == .secret ? "is a secret" : "has no default"
-            return "the parameter '\(parameter.name)' \(what), and no trigger provides it"
-        }
-        guard self.autonomy != .approve || !settings.entryApprovers.isEmpty else {
-            return "'autonomy: approve' needs approvers; add 'watch: { ask: { from: [role:on_call] } }' to the "
-                + "configuration"
-        }
-        return nil
     }
 }

@@ -1,0 +1,42 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+package import RunVocabulary
+
+/// Describes the current state, for operators and for the guard rails.
+extension MonitorMachine {
+    /// Describes a runbook's next and missed cron occurrences, flapping nodes and alert counts, or returns `nil` if
+    /// there are none.
+    package func outlook(of runbook: String) -> String? {
+        let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
+        let flaps = self.flaps.flapping.intersection(scope).sorted { $0.text < $1.text }.prefix(Self.namesShown)
+            .compactMap { self.flaps.text($0, self.settings) }
+        let texts =
+            [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
+            + self.alertCounts(of: runbook)
+        return texts.isEmpty ? nil : texts.joined(separator: "; ")
+    }
+
+    /// The maximum number of flapping nodes to name.
+    private static let namesShown = 5
+
+    package var flappingNodes: Set<NodeName> {
+        self.flaps.flapping
+    }
+
+    var guardRails: GuardRails {
+        GuardRails(
+            settings: self.settings,
+            freeze: self.freeze,
+            load: self.load,
+            runs: self.runs,
+            starting: self.starting.map { start, beginning in
+                GuardRails.Coming(runbook: start.runbook, locks: beginning.isAsked ? [] : beginning.locks)
+            },
+            health: self.health,
+            maintenance: Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset),
+            watched: self.schedule.nodes.count
+        )
+    }
+}

@@ -1,0 +1,170 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+package import RunbookSource
+
+// Indirect, because a step is copied more often than its verb is read.
+package indirect enum VerbSyntax: Sendable {
+    case probe(ProbeSyntax)
+    case wait(WaitSyntax)
+    case run(RunSyntax)
+    case request(RequestSyntax)
+    case approve(ApproveSyntax)
+    case notify(NotifySyntax)
+    case choose(ChooseSyntax)
+    case parallel(ParallelSyntax)
+    case forEach(ForEachSyntax)
+    case call(CallSyntax)
+    case set([SetSyntax])
+    case pause(ExpressionSyntax)
+    case finish(FinishSyntax)
+    /// An invalid verb, which has been reported.
+    ///
+    /// The step is kept, so that references to it are not reported too.
+    case invalid
+
+    package var word: String {
+        switch self {
+        case .probe: "probe"
+        case .wait: "wait"
+        case .run: "run"
+        case .request: "request"
+        case .approve: "approve"
+        case .notify: "notify"
+        case .choose: "choose"
+        case .parallel: "parallel"
+        case .forEach: "for_each"
+        case .call: "call"
+        case .set: "set"
+        case .pause: "pause"
+        case .finish: "finish"
+        case .invalid: ""
+        }
+    }
+}
+
+package struct TargetsSyntax: Sendable {
+    /// `nil` if it is not a valid expression, which has been reported.
+    package var nodes: ExpressionSyntax?
+    package var span: SourceSpan
+    @OutOfLine package var expected: Spanned<ClosedRange<Int>>?
+}
+
+package struct RunSyntax: Sendable {
+    package enum Command: Sendable {
+        indirect case service(name: Spanned<String>, verb: Spanned<String>)
+        case command([TemplateSyntax])
+        indirect case script(ScriptSyntax)
+    }
+
+    package var targets: TargetsSyntax?
+    @OutOfLine package var local: Spanned<Bool>?
+    package var command: Command?
+    package var environment: [EnvironmentSyntax] = []
+    package var effect: Spanned<EffectClass>?
+    /// Whether an unknown effect was given, which has been reported.
+    package var hasWrongEffect = false
+    @OutOfLine package var repeating: Spanned<RepeatPolicy>?
+    @OutOfLine package var batch: BatchSyntax?
+    @OutOfLine package var become: Spanned<BecomeSyntax>?
+    package var directory: TemplateSyntax?
+    package var input: TemplateSyntax?
+}
+
+/// A shell script, with its YAML scalar.
+package struct ScriptSyntax: Sendable {
+    package let scalar: YAMLScalar
+
+    package var text: String {
+        self.scalar.text
+    }
+
+    package func span(of range: Range<Int>) -> SourceSpan {
+        self.scalar.span(ofUTF8Range: range)
+    }
+}
+
+package struct EnvironmentSyntax: Sendable {
+    package var name: Spanned<String>
+    package var value: TemplateSyntax
+}
+
+/// A number or a percentage.
+package enum CountSyntax: Hashable, Sendable {
+    case number(Int)
+    case percent(Int)
+}
+
+package struct BatchSyntax: Sendable {
+    package var size: Spanned<CountSyntax>?
+    /// The sizes of the first batches.
+    package var ramp: [Spanned<CountSyntax>]
+    /// The sort key of the targets, in which `target` is one of them.
+    package var order: ExpressionSyntax?
+    package var pause: Spanned<Milliseconds>?
+    package var maxFailures: Spanned<CountSyntax>?
+}
+
+package struct ApproveSyntax: Sendable {
+    package var message: TemplateSyntax?
+    package var from: [Spanned<String>]
+    /// The position of `from`, if it is a list of texts.
+    package var fromSpan: SourceSpan?
+    package var needed: Spanned<Int>?
+    package var timeout: Spanned<Milliseconds>?
+    package var onTimeout: Spanned<String>?
+    package var channels: [Spanned<String>]
+    /// The position of `channels`, if it is an empty list.
+    package var emptyChannels: SourceSpan?
+    package var span: SourceSpan
+    /// Whether a key is a misspelling of `timeout`, which has been reported.
+    package var isTimeoutMisspelt = false
+}
+
+package struct NotifySyntax: Sendable {
+    package var channels: [Spanned<String>]
+    /// The position of `channels`, if it is an empty list.
+    package var emptyChannels: SourceSpan?
+    package var severity: Spanned<Severity>?
+    package var message: TemplateSyntax?
+}
+
+package struct ChooseSyntax: Sendable {
+    /// One branch.
+    ///
+    /// Any missing parts have been reported.
+    package struct Branch: Sendable {
+        package var when: ExpressionSyntax?
+        package var next: Spanned<String>?
+    }
+
+    package var branches: [Branch]
+    package var otherwise: Spanned<String>?
+    package var ifUnknown: Spanned<String>?
+    package var span: SourceSpan
+    /// Whether a branch could not be read, which has been reported.
+    package var isIncomplete = false
+}
+
+package struct ForEachSyntax: Sendable {
+    package var name: Spanned<String>?
+    package var elements: ExpressionSyntax?
+    package var serial: Spanned<CountSyntax>?
+    package var pause: Spanned<Milliseconds>?
+    /// The pause, if it is an expression.
+    package var computedPause: ExpressionSyntax?
+    package var stopAfterFailures: Spanned<Int>?
+    package var steps: [StepSyntax]
+}
+
+package struct SetSyntax: Sendable {
+    package var name: Spanned<String>
+    /// `nil` if it could not be parsed, which has been reported.
+    package var value: ExpressionSyntax?
+}
+
+package struct FinishSyntax: Sendable {
+    package var outcome: Spanned<RunOutcome>?
+    package var message: TemplateSyntax?
+}

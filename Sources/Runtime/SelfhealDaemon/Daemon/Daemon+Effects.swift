@@ -1,0 +1,117 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Monitoring
+import RunPlan
+import RunPorts
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// Executes the effects of the monitor machine.
+extension Daemon {
+    func follow(_ effect: MonitorEffect, _ probeSources: ProbeSources, _ work: inout DiscardingTaskGroup) {
+        switch effect {
+        case .healthCheck(let node, let monitor):
+            work.addTask(executorPreference: probeSources.executor) {
+                await self.healthCheck(at: node, by: monitor, probeSources)
+            }
+        // Start immediately, so that the run is persisted without waiting for another thread.
+        case .start(let launch): work.addImmediateTask { await self.start(launch) }
+        case .execute(let run):
+            if let manualRuns = self.manualRuns.take(run) {
+                work.addTask { await self.execute(manualRuns) }
+            }
+        case .decline(let run, let reason): self.manualRuns.take(run)?.decline(reason)
+        case .accept(let runRequests):
+            // Update this before handling anything else, so that pending occurrences do not count as handled.
+            self.daemonHealth.update { reading in
+                reading.timesArriving += 1
+                reading.arriving += runRequests.count
+            }
+            work.addTask { await self.accept(runRequests) }
+        case .answer(let alerts, let text): work.addTask { await self.answer { try await $0.answer(alerts, text) } }
+        case .notify(let notice): work.addTask { await self.notify(notice) }
+        case .note(let note):
+            self.log(note)
+            self.metrics.noted(note)
+            switch note {
+            case .cleared(let run, let what):
+                work.addTask { _ = await self.engine.notifyTriggerCleared(run, what: what) }
+            case .withdrawn(let run, let reason): work.addTask { await self.withdraw(run, because: reason) }
+            case .expired(let alerts, _, _): work.addTask { await self.answer { try await $0.expire(alerts) } }
+            default: break
+            }
+        case .decided(let decision):
+            let level: Logger.Level = decision.kind == .quiet || decision.kind == .holding ? .info : .warning
+            self.log(
+                level,
+                "decision",
+                "\(decision.runbook): \(decision.kind.rawValue): \(decision.reason)",
+                [JSONMember("runbook", .string(decision.runbook)), JSONMember("kind", .string(decision.kind.rawValue))]
+            )
+        }
+    }
+
+    /// Releases the flush of the new alerts for which no run or answer is about to be persisted.
+    func leaveWaiting(_ alerts: [AcceptedAlert], but effects: [MonitorEffect]) {
+        let answered = effects.flatMap { effect -> [Int64] in
+            switch effect {
+            case .start(let launch): launch.alert.map { [$0.number] } ?? []
+            case .answer(let alerts, _): alerts
+            default: []
+            }
+        }
+        self.engine.leaveWaiting(alerts.filter { !answered.contains($0.number) })
+    }
+
+    /// Persists an answer.
+    ///
+    /// If that fails, the next daemon reevaluates the alert and reaches the same answer.
+    private func answer(by write: (Engine) async throws -> Void) async {
+        do {
+            try await write(self.engine)
+        } catch {
+            self.log(
+                .error,
+                "store",
+                "cannot store the result of an alert: \(EngineError(describing: error))"
+            )
+        }
+    }
+
+    /// Cancels a run whose alert has resolved.
+    ///
+    /// If that fails, the monitor still refuses every approval of the run.
+    private func withdraw(_ run: RunID, because reason: String) async {
+        do {
+            try await self.engine.withdraw(run, because: reason)
+        } catch {
+            self.log(
+                .error,
+                "store",
+                "run \(run) was not cancelled: \(EngineError(describing: error))",
+                self.about(run.text)
+            )
+        }
+    }
+
+    func log(_ notice: MonitorNotice) {
+        self.log(.warning, "notice", notice.message, notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? [])
+    }
+
+    func notify(_ notice: MonitorNotice) async {
+        self.log(notice)
+        await self.deliver(notice)
+    }
+
+    /// Sends operators a notice that has already been logged.
+    func deliver(_ notice: MonitorNotice) async {
+        self.metrics.notified()
+        let channels = self.engine.configuration.watch.channels
+        let failures = await self.engine.announce(notice, on: channels)
+        self.record(failures)
+        self.report(failures, of: "A notification from the daemon", on: "daemon", runbook: notice.runbook)
+    }
+}
