@@ -32,7 +32,7 @@ extension ShellText {
     /// Reads the host's clock and its process table without starting a program.
     static let processes = ShellText(
         #"""
-        # Centiseconds since boot, time asleep included. Leading zeros would make the number octal.
+        # Centiseconds since boot, including suspended time. Leading zeros would make the number octal.
         h_clock() {
             read -r h_now h_rest </proc/uptime || return 1
             h_now=${h_now%.*}${h_now#*.}
@@ -40,7 +40,7 @@ extension ShellText {
             h_now=${h_now#0}
             h_now=${h_now:-0}
         }
-        # A process name may hold blanks, brackets and line feeds: the fields begin after the last bracket.
+        # A process name may contain spaces, brackets and newlines, so the fields begin after the last bracket.
         h_stat() {
             h_line=
             { while read -r h_part; do h_line="$h_line $h_part"; done <"/proc/$1/stat"; } 2>/dev/null
@@ -50,19 +50,19 @@ extension ShellText {
             shift 19
             h_birth=$1
         }
-        # Whether process $1, born at tick $2, still lives. Process numbers are used again; births are not.
+        # Whether process $1, started at tick $2, is alive. The start time guards against reuse of the process id.
         h_alive() {
             h_stat "$1" || return 1
             [ "$h_birth" = "$2" ] || return 1
             case $h_mode in Z | X) return 1 ;; esac
         }
-        # Puts into h_err what the system says to writing $1; a shell's own printf may keep it to itself.
+        # Sets h_err to the system's error for writing $1, which a shell's built-in printf may not report.
         h_excuse() {
             h_err=$(cp /proc/uptime "$1" 2>&1)
             rm -f "$1"
             h_err=${h_err:-$1 could not be written}
         }
-        # Some sleeps know whole seconds only.
+        # Some versions of sleep accept only whole seconds.
         h_nap() { sleep "${h_tick:-0.1}" || sleep 1; }
         """#
     )
@@ -106,7 +106,7 @@ extension ShellText {
     /// that one.
     static let store = ShellText(
         #"""
-        # Says $h_lack when the store is not the one the caller knows.
+        # Responds with $h_lack if the receipt directory is not the one that the caller expects.
         h_store() {
             h_found=missing
             [ -d "$h_s/.terms" ] && read -r h_found <"$h_s/.incarnation"
@@ -119,7 +119,7 @@ extension ShellText {
             *) h_answer "$h_lack" store "$h_found"; return 1 ;;
             esac
         }
-        # Two may come here at once: a hard link gives the file its whole content or none, and to one of them only.
+        # Two processes may race here. A hard link creates the file atomically, and only one of them succeeds.
         h_make() {
             h_greet
             h_err=$(
@@ -135,7 +135,7 @@ extension ShellText {
             h_answer refused unwritable "$h_err"
             return 1
         }
-        # Syncs the named files; an old or small sync knows only the whole machine.
+        # Syncs the named files, or everything if this version of sync takes no arguments.
         h_sync() {
             h_err=$(sync "$@" 2>&1) && return
             case $h_err in
@@ -151,7 +151,7 @@ extension ShellText {
                 [ "$h_t" -gt "$h_top" ] && h_top=$h_t
             done
         }
-        # Refuses an older term; remembers a newer one before anything is done or answered in its name.
+        # Refuses an older term, and persists a newer one before acting or responding under it.
         h_raise() {
             h_highest
             [ "$h_top" -gt "$h_term" ] && { h_answer refused term "$h_top"; return 1; }

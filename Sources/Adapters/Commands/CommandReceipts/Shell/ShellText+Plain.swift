@@ -29,7 +29,7 @@ extension ShellText {
             h_environment
             h_command exec $h_setsid sh -c 'eval "$SELFHEAL_RUN"' selfheal "$h_nonce"
         }
-        # Gives session $1, whose leader was born at tick $2, two seconds to end.
+        # Gives session $1, whose leader started at tick $2, two seconds to end.
         h_await() {
             h_clock || return 0
             h_until=$((h_now + 200))

@@ -31,11 +31,11 @@ extension ShellText {
             set +C
             return $h_took
         }
-        # Creates `pid` with its line in it, or not at all: everything hangs on what it says.
+        # Creates `pid` atomically with its content, because it decides the state of the command.
         h_own() {
             printf '%s .\n' "$1" >"$h_e/own.$$" && ln "$h_e/own.$$" "$h_e/pid"
         }
-        # Nobody will read its input any more, and there may be secrets in it.
+        # The input is no longer needed, and may contain secrets.
         h_seal() { h_own "v1 sealed $1 $h_boot $h_now 0" && rm -f "$h_e/in"; }
         """#
     )
@@ -47,7 +47,7 @@ extension ShellText {
             [ -e "$h_e/status" ] && read -r h_v h_code h_how h_at h_dot <"$h_e/status"
             [ "$h_dot" = . ]
         }
-        # Sets h_state. Whether anyone lives is asked before the status is read: the status is written before they go.
+        # Sets h_state. Checks the processes before the status, because they write the status before they exit.
         h_look() {
             h_why= h_claimed= h_code= h_begun= h_living= h_dot=
             [ -d "$h_e" ] || { h_state=never; return; }
@@ -70,7 +70,7 @@ extension ShellText {
             elif h_alive "$h_cpid" "$h_cbirth"; then
                 h_living=1
             elif [ -e "$h_e/pid" ]; then
-                # It came between the two looks.
+                # It appeared between the two checks.
                 h_look
                 return
             else
@@ -87,7 +87,7 @@ extension ShellText {
                 h_state=lost
             fi
         }
-        # Looks until there is an answer. What is half written is given two seconds; then the start is taken from it.
+        # Polls until the state is known. An incomplete receipt gets two seconds, and is then sealed so that it cannot start.
         h_settle() {
             h_tries=0
             while :; do
@@ -102,9 +102,9 @@ extension ShellText {
                 h_nap
             done
         }
-        # Whether receipts of the effect's run have been swept here.
+        # Whether receipts of this run have been pruned on this host.
         h_swept() { [ -e "$h_s/.swept/${h_effect%%.*}" ]; }
-        # Where no receipt is: answers when that proves nothing.
+        # Responds if a missing receipt does not prove that the command never ran.
         h_gone() {
             [ "$h_aged" ] || h_swept || return 1
             h_answer doubt swept
@@ -139,10 +139,10 @@ extension ShellText {
             else
                 tail -c "+$((h_sent + 1))" "$h_f" | head -c "$((h_bytes - h_sent))"
             fi
-            # Behind a line's end whoever listens waits for our mark: without one, a command's last line shows when it ends.
+            # After a newline the client waits for our marker. Without it, the last line would appear only when the command ends.
             h_say "$1"
             eval "h_sent_$1=$h_bytes"
-            # It was cut while we read it, so what we sent may be anything: begin again from the part that stays.
+            # The file was truncated during the read, so the data may be wrong. Restart from the part that is kept.
             [ "$h_f" = "$h_e/$1" ] && [ -e "$h_f.head" ] && {
                 h_say "restart $1"
                 eval "h_sent_$1=0"
@@ -170,7 +170,7 @@ extension ShellText {
                 fi
             fi
         }
-        # Every look costs a few small programs: what lasts longer than two seconds is looked at less often.
+        # Each poll starts several processes, so poll less often after two seconds.
         h_slower() {
             h_looks=$((h_looks + 1))
             [ "$h_looks" = 20 ] && h_tick=0.5
@@ -178,7 +178,7 @@ extension ShellText {
         h_wipe() {
             [ -z "$h_wiping" ] || rm -f "$h_e/out" "$h_e/out.head" "$h_e/out.tail" "$h_e/err" "$h_e/err.head" "$h_e/err.tail"
         }
-        # Sends output until the command is over or patience is.
+        # Sends output until the command ends or the wait times out.
         h_follow() {
             h_clock
             h_until=$((h_now + h_patience))

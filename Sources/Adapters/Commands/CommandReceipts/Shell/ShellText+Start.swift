@@ -13,7 +13,7 @@ extension ShellText {
             h_host && h_store && h_raise || return
             h_e=$h_s/$h_effect
             if [ ! -e "$h_e" ]; then
-                # A run of which receipts were swept has ended: who comes with it now is late.
+                # A run whose receipts were pruned has ended, so this request is stale.
                 h_swept && { h_answer refused sealed swept; return; }
                 h_spent && { h_answer refused budget; return; }
                 [ -z "$h_directory" ] || CDPATH= cd "$h_directory" >/dev/null || {
@@ -35,7 +35,7 @@ extension ShellText {
             *) h_report ;;
             esac
         }
-        # The budget counts from our arrival on the host's own clock; a deadline on that clock covers the way here, too.
+        # The budget counts from arrival, on the host's clock. A deadline on that clock also covers the time in transit.
         h_spent() {
             h_clock
             h_end=$((h_arrived + h_budget))
@@ -45,7 +45,7 @@ extension ShellText {
             fi
             [ "$h_now" -ge "$h_end" ]
         }
-        # Fails with h_refused when it has answered, and without when somebody else's claim is there.
+        # Fails with h_refused set if it has responded, and with h_refused unset if another claim exists.
         h_claim() {
             h_refused=
             mkdir -m 700 "$h_e" || {
@@ -62,7 +62,7 @@ extension ShellText {
             h_cpid= h_dot=
             read -r h_v h_kind h_cterm h_cboot h_claimed h_cpid h_cbirth h_dot <"$h_e/claim"
             [ "$h_dot" = . ] && [ "$h_cpid" != "$$" ] && return 1
-            # The status gets its room now: a disk that fills up later cannot take it away.
+            # Reserve space for the status now, in case the disk fills up later.
             h_err=
             [ "$h_dot" = . ] && printf '%-63s\n' . >"$h_e/status.new" && h_input && h_room &&
                 h_sync "$h_e/claim" "$h_e" "$h_s" && return
@@ -76,7 +76,7 @@ extension ShellText {
         h_room() {
             printf '%8192s' '' >>"$h_e/room" && printf '' >"$h_e/room"
         }
-        # Takes the last chance to say no.
+        # The last check before the command starts.
         h_launch() {
             h_highest
             h_why=
@@ -91,7 +91,7 @@ extension ShellText {
                 return
             }
             h_watched
-            # Never "never" and never "running" from here: we saw it start and saw its supervisor go.
+            # The state cannot be "never" or "running" here: the command started and its supervisor has exited.
             [ -e "$h_e/pid" ] || h_seal launch
             h_settle
             case $h_state in
@@ -100,8 +100,8 @@ extension ShellText {
             *) h_report ;;
             esac
         }
-        # Runs the supervisor in the foreground: a shell starts what it puts in the background deaf to INT and QUIT.
-        # Output is sent by a process of our own meanwhile, which is told to finish by TERM.
+        # Runs the supervisor in the foreground, because a shell's background jobs ignore INT and QUIT.
+        # Meanwhile a separate process sends the output, until it gets TERM.
         h_watched() {
             if [ "$h_keep" -gt 0 ]; then
                 trap '' TERM
@@ -153,7 +153,7 @@ extension ShellText {
         h_e=$1 h_keep=$2 h_end=$3 h_grace=$4
         shift 4
         [ -e "$h_e/in" ] && exec <"$h_e/in" && rm -f "$h_e/in"
-        # Until the watcher has set its trap, a nudge must not kill it.
+        # The wake-up signal must not kill the watcher before it has set its trap.
         trap '' USR1
         h_watch &
         h_watcher=$!
@@ -165,13 +165,13 @@ extension ShellText {
         [ "$h_boss" = "$$" ] || { kill -s KILL "$h_watcher"; exit 1; }
         h_how=exited
         if [ -e "$h_e/stop" ]; then
-            # The watcher is ending the session; a status means that it is gone.
+            # The watcher is killing the session, and writes the status when it is empty.
             wait "$h_watcher"
             h_ended=$?
             h_read_stop
             [ "$h_ended" = 0 ] || h_end_session "$h_lead" "$h_leadbirth" "$h_grace" || printf '' >"$h_e/stuck"
         else
-            # KILL, because whoever started us may have left TERM blocked. Its last sleep goes by itself.
+            # Use KILL, because the parent may have left TERM blocked. The last sleep exits on its own.
             kill -s KILL "$h_watcher"
         fi
         { h_trim_leftovers & } 5>>"$h_e/out" 6>>"$h_e/err"
@@ -186,7 +186,7 @@ extension ShellText {
         h_watch() {
             h_cap=$((h_keep * 8 + 65536))
             while :; do
-                # A signal that arrives while `read` works makes it fail, so nudges are heard during the sleep alone.
+                # A signal makes `read` fail, so the wake-up signal is handled only during the sleep.
                 trap '' USR1
                 h_clock
                 h_left=$((h_end - h_now))
@@ -204,12 +204,12 @@ extension ShellText {
                 [ "$h_slept" = 0 ] || [ "$h_slept" -gt 128 ] || sleep 1
                 h_trim out
                 h_trim err
-                # Without its supervisor the command still has its time, and no more than that.
+                # The timeout still applies if the supervisor has died.
                 h_stat "$$" || { read -r h_v h_boss h_bossbirth h_lead h_leadbirth h_rest <"$h_e/pid" &&
                     h_alive "$h_lead" "$h_leadbirth"; } || exit
             done
             trap '' USR1
-            # Not started yet: then it shall not.
+            # The command has not started, so prevent it.
             read -r h_boot </proc/sys/kernel/random/boot_id
             [ -e "$h_e/pid" ] || ! h_seal budget || exit
             h_tries=0 h_dot=
@@ -222,11 +222,11 @@ extension ShellText {
             h_read_stop
             h_end_session "$h_lead" "$h_leadbirth" "$h_grace" && exit 0
             printf '%s\n' "$h_left" >"$h_e/stuck"
-            # The supervisor waits for a process that does not die; nobody should wait for the supervisor.
+            # The supervisor is waiting for an unkillable process, so do not wait for the supervisor.
             h_alive "$h_lead" "$h_leadbirth" && kill -s KILL "$$"
             exit 0
         }
-        # Whoever asked for the end may be about to write why.
+        # The process that requested the stop may still be writing the reason.
         h_read_stop() {
             h_tries=0 h_dot= h_default=$h_grace
             until read -r h_v h_how h_at h_grace h_dot <"$h_e/stop"; [ "$h_dot" = . ]; do
@@ -235,7 +235,7 @@ extension ShellText {
                 h_nap
             done
         }
-        # The command appends, so cutting its file to nothing is safe; it never sees a signal for it.
+        # The command appends, so truncating its file is safe and sends it no signal.
         h_trim() {
             h_f=$h_e/$1
             [ -s "$h_f" ] && [ "$(($(wc -c <"$h_f")))" -gt "$h_cap" ] || return 0

@@ -8,10 +8,10 @@ extension ShellText {
     /// groups. A daemon that created its own session is deliberately left running.
     static let ending = ShellText(
         #"""
-        # Sets h_left to the live members of session $1, whose leader was born at tick $2.
+        # Sets h_left to the live processes of session $1, whose leader started at tick $2.
         h_members() {
             h_left=
-            # The number is in use as a session while it has members; another birth means that ours has none.
+            # A session's id is not reused while it has processes, so a different start time means that ours is empty.
             h_stat "$1" && [ "$h_birth" != "$2" ] && return
             for h_p in /proc/[0-9]*; do
                 h_p=${h_p#/proc/}
@@ -22,14 +22,14 @@ extension ShellText {
                 [ "$h_group" = "$1" ] || h_strays="$h_strays $h_p"
             done
         }
-        # Session $1, its leader's birth $2, grace $3 in centiseconds. Succeeds once nobody is left.
+        # $1 is the session, $2 its leader's start time, $3 the grace period in centiseconds. Succeeds once the session is empty.
         h_end_session() {
             h_strays=
             h_members "$1" "$2"
             [ "$h_left" ] || return 0
             kill -s TERM -- "-$1"
             for h_p in $h_strays; do kill -s TERM "$h_p"; done
-            # A stopped process acts on TERM only once it goes on.
+            # A stopped process handles TERM only after it is continued.
             for h_p in $h_left; do kill -s CONT "$h_p"; done
             h_clock
             h_until=$((h_now + $3))
@@ -57,7 +57,7 @@ extension ShellText {
             h_e=$h_s/$h_effect
             [ -e "$h_e" ] || ! h_gone || return
             [ -e "$h_e" ] || h_err=$(mkdir -m 700 "$h_e" 2>&1)
-            # Until it starts, a stop can still take the start away.
+            # A stop can still prevent a command that has not started.
             [ -e "$h_e/pid" ] || h_seal stopped
             h_settle
             [ "$h_state" = running ] && {
@@ -73,13 +73,13 @@ extension ShellText {
             *) h_report ;;
             esac
         }
-        # Where no shell supervises, the supervisor watches itself.
+        # The local supervisor has no separate watcher.
         h_nudge() {
             h_stat "$h_watcher" || return
             [ "$h_parent" = "$h_boss" ] || [ "$h_watcher $h_birth" = "$h_boss $h_bossbirth" ] || return
             kill -s USR1 "$h_watcher"
         }
-        # Supervisor and watcher were killed, the command was not: end it, though nobody will record how.
+        # The supervisor and the watcher were killed, but the command was not. Kill it; its status will not be recorded.
         h_unwatched() {
             h_alive "$h_boss" "$h_bossbirth" && return 1
             if h_end_session "$h_lead" "$h_leadbirth" "$h_grace"; then

@@ -8,7 +8,7 @@ extension ShellText {
     /// any receipt is removed, and every verb checks them when it finds no receipt.
     static let sweep = ShellText(
         #"""
-        # Whether nothing of receipt h_e is running, and it is old enough. Where the host cannot tell the age, the engine vouches for it.
+        # Whether receipt h_e has no running process and is old enough. If the host cannot determine the age, the engine's decision applies.
         h_over() {
             h_cboot=
             h_look
@@ -19,7 +19,7 @@ extension ShellText {
             esac
             [ "$h_cboot" != "$h_boot" ] || [ $((h_now - h_claimed)) -ge "$h_oldest" ]
         }
-        # Receipts are sorted by name, so those of one run stand together.
+        # Receipts are sorted by name, so those of one run are adjacent.
         h_list() {
             h_host && h_store && h_raise || return
             h_run= h_found= h_count=0
@@ -56,7 +56,7 @@ extension ShellText {
             rm -rf "$h_s"/.gone.*
             h_answer swept $# "$h_count"
         }
-        # A receipt goes in one step: half a receipt would be a doubt.
+        # Remove a receipt atomically, because a partial one would put its command in doubt.
         h_remove() {
             h_err=$(mkdir -p "$h_s/.swept" 2>&1) || return 1
             for h_run in $h_runs; do
