@@ -116,7 +116,8 @@ import Testing
             Issue.record("the first step asks nobody")
             return
         }
-        #expect(ask.message.text.contains("has been true for 20s. Approval is needed because"))
+        #expect(ask.message.text.contains("Trigger: active for 20s; "))
+        #expect(ask.message.text.contains(" nodes serving. Approval is needed because"))
         #expect(watching.decision()?.reason.contains("approval is needed first") == true)
     }
 

@@ -66,7 +66,7 @@ extension MonitorMachine {
                 continue
             }
             let span = self.now.elapsed(since: silence.since).rounded
-            texts.append("'\(runbook.name)' ('\(silence.condition)' has been unknown for \(span): \(silence.reason))")
+            texts.append("'\(runbook.name)' (unknown for \(span): \(silence.reason))")
             severity = runbook.plan.severity.rank < severity.rank ? runbook.plan.severity : severity
             self.runbooks[index].silences.notify()
             self.reminders.notifiedOfUnknown(runbook.name, at: self.now)

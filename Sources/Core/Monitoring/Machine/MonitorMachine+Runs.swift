@@ -206,14 +206,12 @@ extension MonitorMachine {
                 continue
             }
             let span = self.now.elapsed(since: holding.since).rounded
-            let text =
-                "ended as \(after.outcome.rawValue), but its trigger '\(holding.trigger.condition.text)' has "
-                + "been true for \(span)"
+            let text = "ended as \(after.outcome.rawValue), but its trigger has been true for \(span)"
             self.notify(
                 .critical,
                 name,
-                "Run \(after.run) of '\(name)' \(text). The runbook will not start again until the trigger "
-                    + "has cleared."
+                "Run \(after.run) of '\(name)' \(text). \(self.troubles(of: runbook))The runbook will not start "
+                    + "again until the trigger has cleared."
             )
             // The log already has this message. Record the decision, so that a status query shows more than the start.
             let decision = runbook.decision(

@@ -19,8 +19,7 @@ extension MonitorMachine {
             return
         }
         let held = self.now.elapsed(since: firing.since).rounded
-        let given = firing.parameters.map { ", with \($0.key) \($0.value.text)" }.sorted().joined()
-        let reason = "'\(firing.trigger.condition.text)' has been true for \(held)\(given)"
+        let reason = "'\(firing.trigger.condition.text)' has been true for \(held)\(firing.parameterText)"
         if free != nil {
             self.runbooks[index].spend(firing.place)
             self.holdUntil[runbook.name] = nil
@@ -41,6 +40,7 @@ extension MonitorMachine {
         _ reason: String
     ) {
         let parameters = runbook.parameters.merging(firing.parameters) { $1 }
+        let summary = self.summary(of: firing, of: runbook) ?? reason
         switch verdict {
         case .start: _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, reason)
         case .ask(let why): _ = self.launch(runbook, parameters, for: .condition(firing), asking: why, reason)
@@ -52,15 +52,15 @@ extension MonitorMachine {
                     "\(reason); 'autonomy: observe' only notifies, so no run was started"
                 )
             )
-            self.notifyOfPlannedRun(runbook, parameters, reason)
+            self.notifyOfPlannedRun(runbook, parameters, summary)
         case .refuse(let why):
             self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"))
-            self.notifyOfRefusal(runbook, reason, why)
+            self.notifyOfRefusal(runbook, summary, why)
         case .hold(let why, let until, _):
             self.holdUntil[runbook.name] = until
             self.notifyOfWait(
                 runbook,
-                "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(reason)",
+                "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(summary)",
                 until: until
             )
             self.decide(runbook.decision(.held, at: self.now, "\(reason); \(why)"))
@@ -87,12 +87,16 @@ extension MonitorMachine {
             }
         var plan = runbook.plan
         if let why {
+            var summary = reason
+            if case .condition(let firing) = asker {
+                summary = self.summary(of: firing, of: runbook) ?? reason
+            }
             guard !self.settings.entryApprovers.isEmpty else {
                 let obstacle =
                     "the start needs approval (\(why)), but no approver is configured; add 'watch: { ask: { "
                     + "from: [role:on_call] } }'"
                 self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(obstacle)"))
-                self.notifyOfRefusal(runbook, reason, obstacle)
+                self.notifyOfRefusal(runbook, summary, obstacle)
                 return false
             }
             // The number of nodes that will be down at approval time is not known yet.
@@ -100,7 +104,7 @@ extension MonitorMachine {
                 self.settings.entryApprovers,
                 for: self.settings.approvalTimeout,
                 notifying: self.settings.channels,
-                because: "Start '\(plan.title)'? \(self.troubles(of: runbook))Trigger: \(reason). Approval is needed "
+                because: "Start '\(plan.title)'? \(self.troubles(of: runbook))Trigger: \(summary). Approval is needed "
                     + "because \(why)."
             )
         }
@@ -125,6 +129,18 @@ extension MonitorMachine {
             )
         )
         return true
+    }
+
+    /// Describes a firing for a notification by the state of the nodes, without the condition's expression.
+    ///
+    /// Returns `nil` if no node is down, because only the expression can explain the firing then.
+    func summary(of firing: WatchedRunbook.Firing, of runbook: WatchedRunbook) -> String? {
+        guard runbook.scope.contains(where: { self.health(of: $0) == .down }) else {
+            return nil
+        }
+        let serving = runbook.scope.count { self.health(of: $0) == .up }
+        return "active for \(self.now.elapsed(since: firing.since).rounded)\(firing.parameterText); "
+            + "\(serving) of \(runbook.scope.count.counted("node")) serving"
     }
 
     /// Describes the runbook's down nodes and its unknown nodes, in one sentence each.

@@ -353,6 +353,11 @@ package struct WatchedRunbook: Hashable, Sendable {
         let name: String
         /// The run that was already started for the same failure.
         let run: RunID?
+
+        /// The parameters as the end of a sentence, such as `, with node kafka3`.
+        var parameterText: String {
+            self.parameters.map { ", with \($0.key) \($0.value.text)" }.sorted().joined()
+        }
     }
 
     /// The unhandled firings, oldest first.
@@ -382,11 +387,11 @@ package struct WatchedRunbook: Hashable, Sendable {
     }
 
     /// The longest-unknown condition that has not been reported, with the reason.
-    var silence: (condition: String, since: Instant, reason: String)? {
+    var silence: (since: Instant, reason: String)? {
         guard let (index, since) = self.silences.first, case .unknown(let reason) = self.findings[index] else {
             return nil
         }
-        return (self.watches[index].trigger.condition.text, since, reason)
+        return (since, reason)
     }
 
     /// The conditions that are still true, whether handled or not.
