@@ -121,7 +121,8 @@ package final class CurlRequestRunner: RequestRunner {
         return CommandReport(
             .exited(status: response.status),
             standardOutput: String(decoding: kept, as: UTF8.self),
-            isOutputCut: kept.count < response.body.count
+            isOutputCut: kept.count < response.body.count,
+            headers: ResponseHeaders.lines(response.headers.map { ($0.name, $0.value) })
         )
     }
 

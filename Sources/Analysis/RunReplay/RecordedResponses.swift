@@ -177,7 +177,7 @@ extension RunEffect {
         case .observe(_, let nodes): nodes.map { .healthCheck($0) }
         case .probe(_, let order):
             order.targets.isEmpty
-                ? [.question(order.question, nil)] : order.targets.map { .question(order.question, $0) }
+                ? [.question(order.question, nil)] : order.targets.map { .question(order.question(for: $0), $0) }
         case .act(let act), .inquire(let act): [.command(act.command, act.setting, act.target)]
         case .stop, .openGate, .closeGate, .notify, .note, .finish: []
         }

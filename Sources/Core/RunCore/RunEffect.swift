@@ -36,7 +36,10 @@ package struct ProbeRequest: Hashable, Sendable {
         case generic(ProbeCall<String>)
     }
 
+    /// The probe of all targets, or of the first one if it depends on the target.
     package var question: Question
+    /// The probe of each target; empty unless it depends on the target.
+    var questionsByTarget: [NodeName: Question] = [:]
     /// Empty if the engine itself probes.
     package var targets: [NodeName]
     /// The timeout for each target.
@@ -48,6 +51,10 @@ package struct ProbeRequest: Hashable, Sendable {
         self.question = question
         self.targets = targets
         self.timeout = timeout
+    }
+
+    package func question(for target: NodeName) -> Question {
+        self.questionsByTarget[target] ?? self.question
     }
 }
 

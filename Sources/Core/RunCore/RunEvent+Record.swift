@@ -276,6 +276,9 @@ extension CommandReport {
         if self.isOutputCut {
             writer.field("cut", true)
         }
+        if let headers = self.headers {
+            writer.field("headers", JSON.array(headers.map { .string($0) }))
+        }
     }
 
     fileprivate init(_ reader: RecordReader) throws(ReplayError) {
@@ -296,7 +299,8 @@ extension CommandReport {
             ending,
             standardOutput: reader.optionalText("stdout") ?? "",
             standardError: reader.optionalText("stderr") ?? "",
-            isOutputCut: reader.body["cut"]?.boolValue ?? false
+            isOutputCut: reader.body["cut"]?.boolValue ?? false,
+            headers: reader.body["headers"]?.arrayValue?.compactMap(\.stringValue)
         )
     }
 }

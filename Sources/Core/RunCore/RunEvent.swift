@@ -91,6 +91,8 @@ package struct CommandReport: Hashable, Sendable {
     package var standardOutput: String
     package var standardError: String
     package var isOutputCut: Bool
+    /// The headers of a response, as ``ResponseHeaders`` writes them; `nil` if they are unknown.
+    package var headers: [String]?
     /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
     ///
     /// It is never journaled.
@@ -100,12 +102,14 @@ package struct CommandReport: Hashable, Sendable {
         _ ending: Ending,
         standardOutput: String = "",
         standardError: String = "",
-        isOutputCut: Bool = false
+        isOutputCut: Bool = false,
+        headers: [String]? = nil
     ) {
         self.ending = ending
         self.standardOutput = standardOutput
         self.standardError = standardError
         self.isOutputCut = isOutputCut
+        self.headers = headers
     }
 }
 

@@ -102,6 +102,7 @@ package struct RunSecrets: Sendable {
         var report = report
         report.standardOutput = self.mask.maskCut(report.standardOutput, isCut: report.isOutputCut)
         report.standardError = self.mask.maskCut(report.standardError, isCut: report.isOutputCut)
+        report.headers = report.headers?.map { self.mask.mask($0) }
         switch report.ending {
         case .notSent(let reason): report.ending = .notSent(reason: self.mask.mask(reason))
         case .inDoubt(let reason, let mayStillRun):

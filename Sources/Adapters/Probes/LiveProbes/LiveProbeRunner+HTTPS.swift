@@ -23,10 +23,12 @@ extension LiveProbeRunner {
         var request = HTTPRequest(url: url, responseLimit: Self.httpsBodyLimit)
         request.truncatesResponse = true
         return await self.send(request, in: inventory, timeout) { response in
-            [
+            var facts: [String: Fact] = [
                 "status": .int(Int64(response.status)), "problem": .string(""),
                 "body": .string(String(decoding: response.body, as: UTF8.self)),
             ]
+            facts["headers"] = ResponseHeaders.lines(response.headers.map { ($0.name, $0.value) }).map { .strings($0) }
+            return facts
         }
     }
 

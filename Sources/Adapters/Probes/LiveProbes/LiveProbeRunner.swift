@@ -76,7 +76,8 @@ package struct LiveProbeRunner: ProbeRunner {
             if case .kafka(let questions) = order.question {
                 return await self.askKafka(questions, of: node, in: inventory, order.timeout)
             }
-            return await self.ask(order.question, revealing: self.secrets, of: node, in: inventory, order.timeout)
+            let question = order.question(for: target)
+            return await self.ask(question, revealing: self.secrets, of: node, in: inventory, order.timeout)
         }
     }
 
@@ -186,13 +187,15 @@ package struct LiveProbeRunner: ProbeRunner {
         let start = ContinuousClock.now
         switch await probe.get(using: self.prober) {
         case .answered(let response):
-            return [
+            var facts: [String: Fact] = [
                 "answered": .bool(true),
                 "status": .int(Int64(response.status)),
                 "body": .string(String(decoding: response.body.prefix(64 * 1024), as: UTF8.self)),
                 "latency": .span(Milliseconds(ContinuousClock.now - start)),
                 "problem": .string(""),
             ]
+            facts["headers"] = ResponseHeaders.lines(response.headers.map { ($0.name, $0.value) }).map { .strings($0) }
+            return facts
         case .malformed(let what): return ["answered": .bool(true), "problem": .string("not HTTP: \(what)")]
         case .failed(.refused): return ["answered": .bool(false), "problem": .string("connection refused")]
         case .failed(let outcome): return ["problem": .string("\(outcome)")]

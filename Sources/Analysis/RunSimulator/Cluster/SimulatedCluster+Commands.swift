@@ -94,8 +94,13 @@ extension SimulatedCluster {
         if case .string(let given) = answer?.facts["body"] {
             body = given
         }
-        let report = CommandReport(.exited(status: status), standardOutput: body)
-        let assumed: Set<String> = answer == nil ? ["status", "body", "json"] : []
+        var report = CommandReport(.exited(status: status), standardOutput: body)
+        var assumed: Set<String> = answer == nil ? ["status", "body", "json"] : []
+        if case .strings(let given) = answer?.facts["headers"] {
+            report.headers = given
+        } else {
+            assumed.insert("headers")
+        }
         return CommandBehavior(
             length: length,
             report: report,

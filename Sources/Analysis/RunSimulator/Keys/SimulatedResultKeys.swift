@@ -82,7 +82,11 @@ extension KeyTable {
         "http",
         .nonEmptyString,
         "The path, or the complete URL.",
-        [Key("status", .int(100...599), default: 200, "The HTTP status."), Key("body", .string, "The response body.")]
+        [
+            Key("status", .int(100...599), default: 200, "The HTTP status."),
+            Key("body", .string, "The response body."),
+            Key("headers", .map(.text), "The response headers."),
+        ]
     )
 
     private static let kafkaAnswer = answer(

@@ -56,6 +56,10 @@ extension ScenarioReader {
             question = .http(fields.text(of: value, kind) ?? "")
             facts["status"] = fields.int("status").map { .int($0) }
             facts["body"] = .string(fields.text("body") ?? "")
+            let headers = fields.named("headers").compactMap { pair in
+                fields.text(of: pair.value, pair.key.text).map { (name: pair.key.text, value: $0) }
+            }
+            facts["headers"] = headers.isEmpty ? nil : ResponseHeaders.lines(headers).map { .strings($0) }
         default: facts = self.kafkaFacts(value)
         }
         // An empty list does not mean all nodes. Unreadable entries have already been reported.

@@ -35,7 +35,7 @@ extension Simulation {
                 guard !fields.isEmpty else {
                     continue
                 }
-                let isRequest = !Set(fields).isDisjoint(with: ["status", "body", "json"])
+                let isRequest = !Set(fields).isDisjoint(with: ["status", "body", "json", "headers"])
                 let text =
                     "'\(key.stepName)' reads \(fields.joined(separator: " and ")) of '\(source)', which the scenario "
                     + "does not give, so the simulator used success and empty output. Add it under "

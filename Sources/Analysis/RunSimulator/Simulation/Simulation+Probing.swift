@@ -70,7 +70,7 @@ extension Simulation {
         guard let healthCheck = self.healthChecks[request] else {
             return
         }
-        let question = healthCheck.order.question
+        let question = healthCheck.order.question(for: node)
         if let step = healthCheck.step, !self.clusterState.isCut(node),
             let facts = self.clusterState.takeProbeOutput(at: CommandSite(step: step, target: node))
         {
@@ -103,7 +103,7 @@ extension Simulation {
         var facts = facts
         // Checks that bypass the silent port still work, such as reading the disk over SSH.
         if !healthCheck.isObservation, facts == SimulatedProcess.silence {
-            facts = self.clusterState.facts(of: node, asking: healthCheck.order.question)
+            facts = self.clusterState.facts(of: node, asking: healthCheck.order.question(for: node))
         }
         healthCheck.reports.append(ProbeReport(target: node, facts: facts))
         healthCheck.missing -= 1

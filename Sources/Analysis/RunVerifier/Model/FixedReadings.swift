@@ -14,7 +14,8 @@ struct FixedReadings {
     ///
     /// Any other result field counts as not varied, so a new field cannot be overlooked.
     private static let varied: Set<String> = [
-        "name", "host", "id", "datacenter", "rack", "data_dir", "log_dir", "roles", "voter", "labels", "broker_id",
+        "name", "host", "id", "datacenter", "rack", "data_dir", "log_dir", "roles", "voter", "labels", "ports",
+        "broker_id",
         "target", "answered", "serving", "open", "health", "problem", "outcome", "succeeded", "attempts", "step",
         "mode", "zxid", "epoch", "data", "cluster_id", "node_count", "synced_followers", "quorum_size",
         "controller", "alive_brokers", "quorum_leader", "synced_voters", "lag_seconds", "lag_messages",
@@ -103,7 +104,7 @@ struct FixedReadings {
         if let field = Self.field(node), Self.constants.contains(field) {
             found.append("'\(field)', which is not varied")
         }
-        if !self.hasLabels, let field = Self.field(node), field == "labels" || field == "rack" {
+        if !self.hasLabels, let field = Self.field(node), ["labels", "rack", "ports"].contains(field) {
             found.append("'\(field)', which simulated nodes do not have; pass '--config FILE'")
         }
         return found
@@ -115,7 +116,7 @@ struct FixedReadings {
         case .select(let selection), .optionalSelect(let selection):
             switch selection.operand.kind {
             case .global("parameters"), .global("settings"), .global("steps"): nil
-            case .select(let outer) where outer.field == "labels" || outer.field == "json": nil
+            case .select(let outer) where ["labels", "ports", "json", "headers"].contains(outer.field): nil
             default: selection.field
             }
         default: nil

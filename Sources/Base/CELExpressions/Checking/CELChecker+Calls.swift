@@ -3,8 +3,8 @@
 
 extension CELChecker {
     mutating func type(of call: CELCall, in node: CELNode) -> CELType {
-        if let pattern = call.arguments.last, call.name == "matches" {
-            self.checkPattern(pattern)
+        if let pattern = call.arguments.last, ["matches", "regex.extract", "regex.extractAll"].contains(call.name) {
+            self.checkPattern(pattern, captures: call.name != "matches")
         }
         if call.receiver == nil, let text = call.arguments.first, call.arguments.count == 1 {
             self.checkConstant(text, of: call.name)

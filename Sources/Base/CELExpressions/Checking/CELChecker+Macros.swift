@@ -122,12 +122,12 @@ extension CELChecker {
     // MARK: Patterns
 
     /// Parses a constant regular expression at check time, so that its errors have a position.
-    mutating func checkPattern(_ node: CELNode) {
+    mutating func checkPattern(_ node: CELNode, captures: Bool) {
         guard case .literal(.string(let text)) = node.kind else {
             return
         }
         do throws(CELPattern.Problem) {
-            _ = try CELPattern(text)
+            _ = try CELPattern(text, captures: captures)
         } catch {
             self.report(.pattern, error.message, at: self.place(of: error.range, in: text, writtenAt: node.range))
         }

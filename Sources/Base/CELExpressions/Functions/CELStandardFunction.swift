@@ -71,7 +71,7 @@ struct CELStandardFunction: Sendable {
     ).sorted()
 
     private static let all: [CELStandardFunction] =
-        conversions + times + strings + patterns + formatting + lists + numbers + bits + optionals
+        conversions + times + strings + patterns + formatting + lists + numbers + bits + optionals + json
 
     private static let overloads: [String: [CELFunctionDeclaration]] = Dictionary(
         grouping: all.flatMap(\.overloads),

@@ -62,7 +62,8 @@ extension CELPattern {
                 switch self.instructions[place] {
                 case .character, .anyCharacter, .set: self.current.append(place)
                 case .jump(let target): self.pending.append(target)
-                case .split(let target):
+                case .groupStart, .groupEnd: self.pending.append(place + 1)
+                case .split(let target), .lazySplit(let target):
                     self.pending.append(target)
                     self.pending.append(place + 1)
                 case .assert(let assertion):
@@ -80,17 +81,22 @@ extension CELPattern {
             self.stepNumber += 1
             for index in self.following.indices {
                 let place = self.following[index]
-                let fits =
-                    switch self.instructions[place] {
-                    case .character(let wanted): wanted == scalar
-                    case .anyCharacter: true
-                    case .set(let set): set.contains(scalar)
-                    case .split, .jump, .assert, .matched: false
-                    }
-                if fits {
+                if self.instructions[place].accepts(scalar) {
                     self.enter(place + 1, between: scalar, and: next)
                 }
             }
+        }
+    }
+}
+
+extension CELPattern.Instruction {
+    /// Whether the instruction consumes this character.
+    func accepts(_ scalar: Unicode.Scalar) -> Bool {
+        switch self {
+        case .character(let wanted): wanted == scalar
+        case .anyCharacter: true
+        case .set(let set): set.contains(scalar)
+        case .split, .lazySplit, .groupStart, .groupEnd, .jump, .assert, .matched: false
         }
     }
 }

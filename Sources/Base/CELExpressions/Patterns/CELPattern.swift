@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A regular expression in RE2 syntax, for `matches`.
+/// A regular expression in RE2 syntax, for `matches` and `regex.extract`.
 ///
 /// A search takes time proportional to the text length times the pattern size. All paths through the pattern advance
 /// together, one character at a time, without backtracking.
@@ -13,6 +13,11 @@ struct CELPattern: Sendable {
         case set(CELScalarSet)
         /// Continues both at the next instruction and at the given one.
         case split(Int)
+        /// Like ``split(_:)``, but a capture prefers the given instruction.
+        case lazySplit(Int)
+        /// Records the position as a bound of the capturing group.
+        case groupStart
+        case groupEnd
         case jump(Int)
         case assert(Assertion)
         case matched
@@ -39,8 +44,12 @@ struct CELPattern: Sendable {
     let instructions: [Instruction]
     /// Whether a match can begin only at the start of the text.
     let isAnchored: Bool
+    let hasGroup: Bool
 
-    init(_ text: String) throws(Problem) {
+    /// Compiles a pattern.
+    ///
+    /// With `captures`, it may have one capturing group; otherwise parentheses only group.
+    init(_ text: String, captures: Bool = false) throws(Problem) {
         let count = text.utf8.count
         guard count <= CELLimits.patternBytes else {
             throw Problem(
@@ -48,7 +57,7 @@ struct CELPattern: Sendable {
                 range: 0..<count
             )
         }
-        var parser = CELPatternParser(text)
+        var parser = CELPatternParser(text, captures: captures)
         let tree = try parser.parse()
         guard tree.size <= CELLimits.patternInstructions else {
             throw Problem(
@@ -61,6 +70,7 @@ struct CELPattern: Sendable {
         compiler.instructions.append(.matched)
         self.instructions = compiler.instructions
         self.isAnchored = tree.beginsAtTextStart
+        self.hasGroup = parser.hasGroup
     }
 }
 
@@ -74,7 +84,9 @@ indirect enum CELPatternTree: Sendable {
     case sequence([CELPatternTree])
     case choice([CELPatternTree])
     /// At least `least` repetitions, with no upper bound if `most` is `nil`.
-    case repetition(CELPatternTree, least: Int, most: Int?)
+    case repetition(CELPatternTree, least: Int, most: Int?, isLazy: Bool)
+    /// The capturing group.
+    case group(CELPatternTree)
 
     /// The number of compiled instructions, saturating above the limit.
     var size: Int {
@@ -83,7 +95,8 @@ indirect enum CELPatternTree: Sendable {
         case .character, .anyCharacter, .set, .assertion: return 1
         case .sequence(let parts): return Self.sum(parts.map(\.size))
         case .choice(let parts): return Self.sum(parts.map { $0.size + 2 })
-        case .repetition(let part, let least, let most):
+        case .group(let part): return Self.sum([part.size, 2])
+        case .repetition(let part, let least, let most, _):
             let times = max(least, most ?? least + 1)
             let (product, overflowed) = (part.size + 2).multipliedReportingOverflow(by: times)
             return overflowed ? Self.tooLarge : min(product, Self.tooLarge)
@@ -122,7 +135,12 @@ struct CELPatternCompiler {
                 self.add(part)
             }
         case .choice(let parts): self.addChoice(parts)
-        case .repetition(let part, let least, let most): self.addRepetition(part, least, most)
+        case .repetition(let part, let least, let most, let isLazy):
+            self.addRepetition(part, least, most, isLazy: isLazy)
+        case .group(let part):
+            self.instructions.append(.groupStart)
+            self.add(part)
+            self.instructions.append(.groupEnd)
         }
     }
 
@@ -143,7 +161,8 @@ struct CELPatternCompiler {
         }
     }
 
-    private mutating func addRepetition(_ part: CELPatternTree, _ least: Int, _ most: Int?) {
+    private mutating func addRepetition(_ part: CELPatternTree, _ least: Int, _ most: Int?, isLazy: Bool) {
+        let exit: (Int) -> CELPattern.Instruction = { isLazy ? .lazySplit($0) : .split($0) }
         for _ in 0..<least {
             self.add(part)
         }
@@ -151,7 +170,7 @@ struct CELPatternCompiler {
             let split = self.reserve()
             self.add(part)
             self.instructions.append(.jump(split))
-            self.instructions[split] = .split(self.instructions.count)
+            self.instructions[split] = exit(self.instructions.count)
             return
         }
         var splits: [Int] = []
@@ -160,7 +179,7 @@ struct CELPatternCompiler {
             self.add(part)
         }
         for split in splits {
-            self.instructions[split] = .split(self.instructions.count)
+            self.instructions[split] = exit(self.instructions.count)
         }
     }
 

@@ -8,11 +8,12 @@ struct CELPatternParser {
     typealias Problem = CELPattern.Problem
     typealias Tree = CELPatternTree
 
-    /// The flags that `(?ims)` sets.
+    /// The flags that `(?imsU)` sets.
     struct Flags {
         var foldsCase = false
         var isMultiline = false
         var dotTakesNewline = false
+        var swapsLaziness = false
     }
 
     private let scalars: [Unicode.Scalar]
@@ -22,8 +23,11 @@ struct CELPatternParser {
     var flags = Flags()
     private var groupNames: Set<String> = []
     private var depth = 0
+    private let captures: Bool
+    private(set) var hasGroup = false
 
-    init(_ text: String) {
+    init(_ text: String, captures: Bool) {
+        self.captures = captures
         self.scalars = Array(text.unicodeScalars)
         var offsets = [0]
         for scalar in self.scalars {
@@ -120,7 +124,8 @@ struct CELPatternParser {
         guard let last = parts.popLast() else {
             throw self.problem("there is nothing to repeat", from: start)
         }
-        parts.append(.repetition(last, least: bounds.least, most: bounds.most))
+        let isLazy = self.accept("?") != self.flags.swapsLaziness
+        parts.append(.repetition(last, least: bounds.least, most: bounds.most, isLazy: isLazy))
         // `a**` is usually a typo for `a*`.
         if try self.parseBounds() != nil {
             throw self.problem("'\(self.text(from: start, to: self.position))' repeats a repetition", from: start)
@@ -128,8 +133,6 @@ struct CELPatternParser {
     }
 
     /// Parses `*`, `+`, `?`, `{2}`, `{2,}` or `{2,5}`.
-    ///
-    /// A following `?` is accepted and has no effect.
     private mutating func parseBounds() throws(Problem) -> (least: Int, most: Int?)? {
         let start = self.position
         var bounds: (least: Int, most: Int?)
@@ -153,7 +156,6 @@ struct CELPatternParser {
         } else {
             return nil
         }
-        _ = self.accept("?")
         return bounds
     }
 
@@ -230,13 +232,22 @@ struct CELPatternParser {
     /// `(…)`, `(?:…)`, `(?P<name>…)`, `(?<name>…)`, `(?i)`, `(?i:…)`.
     private mutating func parseGroup(from start: Int) throws(Problem) -> Tree? {
         let outer = self.flags
+        var isCapturing = self.captures
         if self.accept("?") {
             if self.accept(text: "P<") || self.peek() == "<" && self.peek(1) != "=" && self.peek(1) != "!" {
                 _ = self.accept("<")
                 try self.parseGroupName(from: start)
             } else if try self.parseFlags(from: start) {
                 return nil
+            } else {
+                isCapturing = false
             }
+        }
+        if isCapturing {
+            guard !self.hasGroup else {
+                throw self.problem("only one group can capture; write the others as (?:…)", from: start, to: start + 1)
+            }
+            self.hasGroup = true
         }
         let tree = try self.parseChoice()
         guard self.accept(")") else {
@@ -244,7 +255,7 @@ struct CELPatternParser {
         }
         // Flags inside of a group end with it.
         self.flags = outer
-        return tree
+        return isCapturing ? .group(tree) : tree
     }
 
     private mutating func parseGroupName(from start: Int) throws(Problem) {
@@ -272,7 +283,7 @@ struct CELPatternParser {
             case "i": changed.foldsCase = isOn
             case "m": changed.isMultiline = isOn
             case "s": changed.dotTakesNewline = isOn
-            case "U": break  // Which of several matches is found does not matter here.
+            case "U": changed.swapsLaziness = isOn
             case "-" where isOn:
                 isOn = false
                 seen = -1

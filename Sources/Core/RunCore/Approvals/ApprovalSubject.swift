@@ -87,7 +87,9 @@ struct ApprovalSubject {
                 return tagged("node", .string(identity))
             }
             // A field that a later version adds to a probe's result is unknown in older journals, so it changes nothing here.
-            let fields = record.fields.filter { field in
+            // The `json` of a probe is the exception: it is derived from the body, which is hashed.
+            let isProbe = record.typeName == ProbeDescriptor.http.resultType.name
+            let fields = record.fields.filter { !isProbe || $0.name != "json" }.filter { field in
                 if case .unknown = field.value { false } else { !GeneratedText.isField(field.name, of: record) }
             }
             return tagged("record", .object(fields.map { JSONMember($0.name, inner($0.value)) }))

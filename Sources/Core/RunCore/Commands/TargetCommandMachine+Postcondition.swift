@@ -51,7 +51,8 @@ extension TargetCommandMachine {
         let results = verify.probe.results(from: reports, for: self.target.map { [$0] } ?? [], context)
         let result = results.first ?? .null
         var proof = proof
-        let names: NamedValues = ["result": result, "results": .list(results)]
+        let target = self.target.map { NodeValue.value(of: $0, in: context) } ?? .null
+        let names: NamedValues = ["result": result, "results": .list(results), "target": target]
         let isLastProbe = context.now + verify.every >= proof.until
         switch context.verdict(on: verify.expect, with: names) {
         case .holds:

@@ -39,9 +39,12 @@ extension TargetCommandMachine {
             json = CELValue(parsed)
         }
         var text = CELValue.string(body)
+        var headers =
+            self.report?.value.headers.map(ResponseHeaders.value(of:))
+            ?? .unknown(CELUnknown(isAnswered ? "the headers were not kept" : "there was no response"))
         if self.report?.value.isAssumed ?? false {
             text = .unknown(CELUnknown(CommandReport.assumedReason))
-            (status, json) = (text, text)
+            (status, json, headers) = (text, text, text)
         }
         return .record(
             CELRecord(
@@ -50,24 +53,9 @@ extension TargetCommandMachine {
                     .init("outcome", .string(self.outcome?.rawValue ?? "")),
                     .init("succeeded", .bool(self.outcome == .succeeded)), .init("status", status),
                     .init("body", text), .init("json", json), .init("attempts", .int(Int64(self.attempt))),
-                    .init("problem", .string(self.reason ?? "")),
+                    .init("headers", headers), .init("problem", .string(self.reason ?? "")),
                 ]
             )
         )
-    }
-}
-
-extension CELValue {
-    /// A JSON value as expressions see it.
-    init(_ json: JSON) {
-        switch json {
-        case .null: self = .null
-        case .bool(let bool): self = .bool(bool)
-        case .int(let int): self = .int(int)
-        case .double(let double): self = .double(double)
-        case .string(let string): self = .string(string)
-        case .array(let elements): self = .list(elements.map { CELValue($0) })
-        case .object(let members): self = .map(CELMap(strings: members.map { ($0.name, CELValue($0.value)) }))
-        }
     }
 }

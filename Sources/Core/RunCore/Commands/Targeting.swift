@@ -63,15 +63,30 @@ extension ProbeRequest {
         timeout: Milliseconds,
         _ context: RunContext
     ) {
-        guard let question = specification.question(resolving: { context.exactText(of: $0, isAddress: $1) }) else {
+        func resolve(_ names: NamedValues) -> Question? {
+            specification.question { context.exactText(of: $0, with: names, isAddress: $1) }
+        }
+        var byTarget: [NodeName: Question] = [:]
+        for target in specification.readsTarget ? targets : [] {
+            guard let question = resolve(["target": NodeValue.value(of: target, in: context)]) else {
+                return nil
+            }
+            byTarget[target] = question
+        }
+        guard let question = targets.first.flatMap({ byTarget[$0] }) ?? resolve([:]) else {
             return nil
         }
         self.init(question: question, targets: targets, timeout: timeout)
+        self.questionsByTarget = byTarget
         self.become = specification.become
     }
 }
 
 extension ProbeSpecification {
+    fileprivate var readsTarget: Bool {
+        self.templates.contains { $0.cel.interpolations.contains { $0.expression.freeNames.contains("target") } }
+    }
+
     /// The probe with its templates resolved; `nil` if one of them cannot be.
     package func question(resolving text: (Template, _ isAddress: Bool) -> String?) -> ProbeRequest.Question? {
         switch self {

@@ -34,7 +34,7 @@ extension RunContext {
             }
         }
         // Output and bodies may be long, and may hold what a notification must not.
-        guard !fields.isEmpty, Set(fields).isDisjoint(with: ["stdout", "stderr", "body", "text"]) else {
+        guard !fields.isEmpty, Set(fields).isDisjoint(with: ["stdout", "stderr", "body", "headers", "text"]) else {
             return nil
         }
         let lines = reports.prefix(Self.targetLimit).map { report in

@@ -202,6 +202,7 @@ private final class NodeFields: CELFieldSource {
                     }
                 )
             )
+        case "ports": .map(CELMap(strings: self.nodes[self.place].ports.map { ($0.key, .int(Int64($0.value))) }))
         default: nil
         }
     }
@@ -259,8 +260,18 @@ final class ResultFields: CELFieldSource {
         guard self.type.fields.contains(where: { $0.name.isSame(as: field) }) else {
             return nil
         }
+        return self.known(field) ?? .unknown(.notInResult(field, of: self.who, problem: self.said["problem"]))
+    }
+
+    /// Returns a field's value, which for `json` and `headers` is derived from the stored facts.
+    private func known(_ field: String) -> CELValue? {
+        if field == "json", case .string(let body)? = self.said["body"] {
+            return (try? JSON(parsing: body)).map { CELValue($0) } ?? .unknown(CELUnknown("the body is not JSON"))
+        }
+        if field == "headers", case .strings(let lines)? = self.said[field] {
+            return ResponseHeaders.value(of: lines)
+        }
         return self.said[field]?.value
-            ?? .unknown(.notInResult(field, of: self.who, problem: self.said["problem"]))
     }
 }
 

@@ -106,6 +106,10 @@ struct StateReads: Equatable {
                 // Host functions read fields that do not appear in the expression.
                 self.fields.formUnion(HostFunctions.fieldsRead[part] ?? [])
             }
+            if parts.contains("json") {
+                // A probe's `json` is derived from its body.
+                self.fields.insert("body")
+            }
             for (part, next) in zip(parts, parts.dropFirst())
             where part == "target" && (ResultTypes.observedFieldNames.contains(next) || next == "observed_at") {
                 self.readsTargetFacts = true
@@ -238,7 +242,7 @@ extension CommandSpecification {
 }
 
 extension ProbeSpecification {
-    fileprivate var templates: [Template] {
+    var templates: [Template] {
         switch self {
         case .tcp, .zookeeper, .kafka: []
         case .http(let question): [question.url, question.path].compactMap { $0 }

@@ -138,7 +138,7 @@ struct InventoryNeeds {
         return self.need("'data_dir'", missingOn: nodes.filter { $0.dataDir == nil }, at: place, help)
     }
 
-    /// Finds the directories, ids and labels of its targets that a command contains.
+    /// Finds the directories, ids, labels and ports of its targets that a command contains.
     private func settings(in expression: CELExpression, of nodes: [Node], at place: Place) -> [UnmetNeed] {
         expression.referencedPaths.filter { $0.root == "target" || self.bounds.names[$0.root]?.most == 1 }.flatMap {
             reference -> [UnmetNeed] in
@@ -162,6 +162,14 @@ struct InventoryNeeds {
                     missingOn: lacking,
                     at: place,
                     "add it to 'labels' of these nodes"
+                )
+            case "ports" where path.count == 2:
+                let lacking = nodes.filter { $0.ports[path[1]] == nil }
+                return self.need(
+                    "the port '\(path[1])'",
+                    missingOn: lacking,
+                    at: place,
+                    "add it to 'ports' of these nodes"
                 )
             default: return []
             }

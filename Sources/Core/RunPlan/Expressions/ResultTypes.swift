@@ -12,7 +12,7 @@ package enum ResultTypes {
         [
             ("name", .string), ("host", .string), ("id", .int), ("datacenter", .string), ("rack", .string),
             ("data_dir", .string), ("log_dir", .string), ("roles", .list(.string)), ("voter", .bool),
-            ("labels", .map(.string, .string)),
+            ("labels", .map(.string, .string)), ("ports", .map(.string, .int)),
         ] + observedFields.map { ($0.name, $0.type) } + [("observed_at", .timestamp)]
     )
 
@@ -42,7 +42,7 @@ package enum ResultTypes {
         "request_result",
         [
             ("outcome", .string), ("succeeded", .bool), ("status", .int), ("body", .string), ("json", .dyn),
-            ("attempts", .int), ("problem", .string),
+            ("headers", .map(.string, .string)), ("attempts", .int), ("problem", .string),
         ]
     )
 

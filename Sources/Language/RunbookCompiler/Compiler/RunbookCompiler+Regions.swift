@@ -22,6 +22,13 @@ struct RegionScope {
     /// The variables that the region's own steps have set so far.
     var ownNames: Set<String> = []
 
+    /// Returns the scope of a probe, in which `target` is defined if the step has targets.
+    func withTarget(if hasTargets: Bool) -> RegionScope {
+        var scope = self
+        scope.types = hasTargets ? self.types.with(.target) : self.types
+        return scope
+    }
+
     var following: Destination {
         self.current + 1 < self.count ? .state(self.current + 1) : .end
     }

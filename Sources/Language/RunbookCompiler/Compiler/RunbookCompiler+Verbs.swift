@@ -32,7 +32,8 @@ extension RunbookCompiler {
 
     private mutating func probe(_ syntax: ProbeSyntax, _ step: StepSyntax, _ scope: RegionScope) -> PlanAction? {
         let targets = syntax.targets.flatMap { self.targets($0, scope) }
-        guard let probe = syntax.probe.flatMap({ self.specification($0, scope) }) else {
+        let inner = scope.withTarget(if: syntax.targets != nil)
+        guard let probe = syntax.probe.flatMap({ self.specification($0, inner) }) else {
             return nil
         }
         self.checkTargets(of: probe, given: syntax.targets != nil, at: step.verbSpan)
@@ -46,7 +47,8 @@ extension RunbookCompiler {
         if step.timeout == nil, step.computedTimeout == nil, !step.isTimeoutMisspelt {
             self.report(.missingTimeout(of: "wait", at: step.verbSpan))
         }
-        guard let probe = syntax.probe.flatMap({ self.specification($0, scope) }), let until else {
+        let inner = scope.withTarget(if: syntax.targets != nil)
+        guard let probe = syntax.probe.flatMap({ self.specification($0, inner) }), let until else {
             return nil
         }
         self.checkTargets(of: probe, given: syntax.targets != nil, at: step.verbSpan)
@@ -165,7 +167,7 @@ extension RunbookCompiler {
                 NamedTemplate(name: variable.name.value, value: $0)
             }
         }
-        let verify = step.verify.flatMap { self.verify($0, scope) }
+        let verify = step.verify.flatMap { self.verify($0, scope.withTarget(if: !isLocal)) }
         self.checkEnvironmentIsRead(syntax)
         guard let (command, implied) = self.command(syntax, environment, types) else {
             return nil

@@ -59,7 +59,7 @@ package struct NameScopes {
         }
         switch key {
         case "until": return step.scope.with(.result(step.result ?? .anything))
-        case "expect": return step.scope.with(.result(step.verified ?? step.result ?? .anything))
+        case "expect": return step.scope.with(.target).with(.result(step.verified ?? step.result ?? .anything))
         default: return step.scope.with(.target)
         }
     }

@@ -3,6 +3,7 @@
 
 package import RunVocabulary
 package import RunbookSource
+package import RunbookYAML
 
 // Indirect, because a step is copied more often than its verb is read.
 package indirect enum VerbSyntax: Sendable {

@@ -11,6 +11,8 @@ extension ProbeDescriptor {
             .answered,
             ProbeField("status", .int, "The HTTP status."),
             ProbeField("body", .string, "The first 64 KiB of the body."),
+            ProbeField("json", .dyn, "The parsed body; unknown if it is not JSON."),
+            ProbeField("headers", .map(.string, .string), "The response headers, with names in lower case."),
             .latency, .problem,
         ],
         health: ProbeHealthRule("the status is 200 to 399") { facts in
