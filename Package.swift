@@ -129,6 +129,7 @@ let package = Package(
             "Language/RunbookEditor",
             ["CELExpressions", "KeyTables", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
         ),
+        module("Language/InventoryImport", ["RunbookSource", "RunbookYAML", "SelfhealConfiguration"]),
         module("Language/LanguageServer", ["RunVocabulary", "RunbookEditor", "RunbookLanguage", "RunbookSource"]),
 
         // Core: the plan and the state machines that make every decision. Pure.
@@ -160,9 +161,9 @@ let package = Package(
         module(
             "Runtime/ProjectFiles",
             [
-                "CLinux", "Doctor", "Monitoring", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary",
-                "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML",
-                "SelfhealConfiguration", "SelfhealEngine",
+                "CLinux", "Doctor", "InventoryImport", "Monitoring", "RunCore", "RunPlan", "RunSimulator",
+                "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
+                "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),
         module("Runtime/RunStorage", ["RunVocabulary"]),
@@ -244,12 +245,12 @@ let package = Package(
             "CLI/selfheal",
             [
                 "ArgumentParser", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer", "Doctor",
-                "DoctorChecks", "HostCommands", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes",
-                "Logging", "Monitoring", "Notifications", "Probes", "ProjectFiles", "RunCore", "RunPlan", "RunPorts",
-                "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
-                "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML",
-                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI",
-                "Subprocess", "SystemIO",
+                "DoctorChecks", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster",
+                "LanguageServer", "LiveProbes", "Logging", "Monitoring", "Notifications", "Probes", "ProjectFiles",
+                "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
+                "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
+                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
+                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -351,7 +352,11 @@ let package = Package(
             ]
         ),
         tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
-        tests("IntegrationTests", ["TestSupport", "selfheal"]),
+        tests(
+            "InventoryImportTests",
+            ["InventoryImport", "RunPlan", "RunbookSource", "RunbookYAML", "SelfhealConfiguration"]
+        ),
+        tests("IntegrationTests", ["LabBrokers", "TestSupport", "selfheal"]),
         tests(
             "LanguageServerTests",
             [
@@ -422,7 +427,7 @@ let package = Package(
             ]
         ),
         tests("RunbookYAMLTests", ["RunbookSource", "RunbookYAML", "TestSupport"]),
-        tests("SSHClientTests", ["RunVocabulary", "SSHClient", "TestSupport"]),
+        tests("SSHClientTests", ["RunVocabulary", "SSHClient", "TestSupport", "selfheal"]),
         tests(
             "SchemaTests",
             [

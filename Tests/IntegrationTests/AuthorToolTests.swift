@@ -16,7 +16,7 @@ extension IntegrationTests {
             try await body(directory)
         }
 
-        @Test(arguments: ["repair", "rolling", "report"])
+        @Test(arguments: ["service", "repair", "rolling", "report"])
         func `a new runbook passes check and verify, and nothing is overwritten`(kind: String) async throws {
             try await Self.inDirectory { directory in
                 let made = try await Selfheal.run("new", "mend_it", "--kind", kind, "--folder", directory)

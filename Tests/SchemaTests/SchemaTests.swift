@@ -93,7 +93,6 @@ import Testing
 
     @Test(arguments: [
         "people: []",
-        "cluster: { name: a }",
         "cluster: { nodes: [{ name: a }] }",
         "cluster: { nodes: [{ host: a, port: 65536 }] }",
         "cluster: { nodes: [{ host: a, name: a b }] }",

@@ -127,8 +127,9 @@ import Testing
         #expect(loaded.diagnostics == [.sameMeaning("node_id", "name", at: source["❷"], first: source["❶"])])
     }
 
-    @Test func `a cluster without nodes is refused`() {
-        let loaded = Loaded("cluster: ❶{ name: a }❶")
+    @Test func `a cluster may have no nodes, unless it has an empty list of brokers`() {
+        #expect(Loaded("cluster: {}").diagnostics == [] && Loaded("cluster: { nodes: [] }").diagnostics == [])
+        let loaded = Loaded("cluster: ❶{ name: a, kafka_brokers: [] }❶")
         #expect(loaded.diagnostics.map(\.code.number) == [503])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❶"]])
     }

@@ -66,6 +66,8 @@ package struct SSHError: Error, Hashable, Sendable, CustomStringConvertible {
     /// `false` guarantees that nothing was sent, or that the server reported not starting it. Recovery relies on this
     /// to repeat a command.
     package var commandMayHaveStarted: Bool
+    /// The result of a key scan, whose connection always ends with an error.
+    var scannedKey: ScannedHostKey?
 
     package init(_ code: Code, _ message: String, commandMayHaveStarted: Bool = false) {
         self.code = code

@@ -25,6 +25,8 @@ package struct SSHHost: Hashable, Sendable {
     package var identity: SSHIdentity
     /// The timeout for name resolution, and separately for connecting and authenticating.
     package var connectTimeout: Duration
+    /// Whether connections end once the host has presented its key, so that none needs to be pinned.
+    var isKeyScan = false
 
     package init(
         name: String,
@@ -117,7 +119,7 @@ extension SSHHost {
             )
         }
         try self.validateJumps()
-        guard !self.hostKeys.isEmpty || self.knownHosts != nil else {
+        guard !self.hostKeys.isEmpty || self.knownHosts != nil || self.isKeyScan else {
             throw SSHError(
                 .unknownHostKey,
                 """

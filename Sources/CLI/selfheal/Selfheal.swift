@@ -25,7 +25,9 @@ struct Selfheal: AsyncParsableCommand {
             ),
             CommandGroup(
                 name: "Setup",
-                subcommands: [ConfigCommand.self, DoctorCommand.self, ProbeCommand.self]
+                subcommands: [
+                    Init.self, InventoryCommand.self, ConfigCommand.self, DoctorCommand.self, ProbeCommand.self,
+                ]
             ),
             CommandGroup(name: "Operator", subcommands: [Approve.self, Deny.self, Cancel.self, Settle.self]),
             CommandGroup(name: "Lab", subcommands: [Lab.self]),

@@ -4,7 +4,7 @@
 import RunbookSource
 
 /// The allowed characters of configured names.
-enum Characters {
+package enum Characters {
     static func isLetterOrDigit(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
@@ -16,7 +16,7 @@ enum Characters {
 
     /// Whether the text is a name that is safe in files and shells, such as `kafka-1`, `kafka1.example.com` or
     /// `kafka@data.service`.
-    static func isName(_ text: String) -> Bool {
+    package static func isName(_ text: String) -> Bool {
         self.begins(text, continuingWith: "._-@")
     }
 
@@ -33,7 +33,7 @@ enum Characters {
     }
 
     /// Whether the text is a host name or address that a command cannot mistake for an option.
-    static func isHost(_ text: String) -> Bool {
+    package static func isHost(_ text: String) -> Bool {
         self.begins(text, continuingWith: "._-:%") || text.hasPrefix(":") && self.isHost("0" + text)
     }
 

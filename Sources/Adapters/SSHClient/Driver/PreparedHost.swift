@@ -125,6 +125,9 @@ final class BlockingWorkPool: Sendable {
             // Resolve the name first, because that is the most useful error for an unreachable host.
             let addresses = host.jumps.isEmpty ? try host.resolve() : []
             let pins = try self.knownHosts.pins(for: host)
+            guard !host.isKeyScan else {
+                return PreparedHost(addresses: addresses, pins: pins, proof: .keys([]), certificateAdvice: nil)
+            }
             let (proof, advice) = try self.proof(for: host)
             return PreparedHost(addresses: addresses, pins: pins, proof: proof, certificateAdvice: advice)
         }

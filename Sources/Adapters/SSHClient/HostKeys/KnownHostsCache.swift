@@ -38,7 +38,7 @@ final class KnownHostsCache: Sendable {
         pins.accepted += found.accepted
         pins.revoked = found.revoked
         pins.authorities = found.authorities
-        guard pins.accepted.isEmpty, pins.authorities.isEmpty else { return pins }
+        guard pins.accepted.isEmpty, pins.authorities.isEmpty, !host.isKeyScan else { return pins }
         let wanted = host.port == 22 ? host.address : "[\(host.address)]:\(host.port)"
         throw SSHError(
             .unknownHostKey,

@@ -80,7 +80,13 @@ extension Session {
         case .failed:
             self.end(self.handshakeFailed(connection.lastError))
         case .done:
-            if let refusal = HostKeyCheck.refusal(of: connection, for: self.host, self.pins) {
+            let refusal = HostKeyCheck.refusal(of: connection, for: self.host, self.pins)
+            if self.host.isKeyScan, refusal == nil || !self.mayFetchCertificate {
+                let end = HostKeyCheck.endOfScan(connection, self.pins, refusal: refusal)
+                self.end(Failure(error: end, isRetriable: false))
+                return
+            }
+            if let refusal {
                 if self.mayFetchCertificate {
                     self.keyRefusal = refusal
                     self.reconnect()

@@ -2,8 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import CLinux
-import Glibc
+import ProjectFiles
 import RunVocabulary
 import RunbookLanguage
 
@@ -17,8 +16,8 @@ struct New: ParsableCommand {
     @Argument(help: "The runbook's name: a-z, 0-9, '_' and '-'; the file is NAME.yaml.")
     var name: String
 
-    @Option(help: "The kind of runbook.")
-    var kind = Skeleton.Kind.repair
+    @Option(help: "The template. All but 'service' are for ZooKeeper.")
+    var kind = Skeleton.Kind.service
 
     @Option(name: .customLong("folder"), help: "The directory for the new file.")
     var directory = "."
@@ -35,15 +34,12 @@ struct New: ParsableCommand {
             throw ExitCode.askedWrongly
         }
         let path = self.directory == "." ? "\(self.name).yaml" : "\(self.directory)/\(self.name).yaml"
-        // Never overwrite an existing file, even if two processes race.
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
-        guard descriptor >= 0 else {
-            let reason = errno == EEXIST ? "it already exists" : String(cString: strerror(errno)).lowercased()
-            Terminal.printMessage("\(path) was not written: \(reason)")
+        do throws(TextFile.Problem) {
+            try NewFile.create(path, Skeleton.text(self.name, self.kind))
+        } catch {
+            Terminal.printMessage("\(path) was not written: \(error.reason)")
             throw ExitCode.negativeResult
         }
-        defer { close(descriptor) }
-        Terminal.write(Skeleton.text(self.name, self.kind), to: descriptor)
         Terminal.output(path)
         Terminal.printMessage("next: add your roles and services to it, then run 'selfheal check \(path)'")
     }
@@ -52,6 +48,8 @@ struct New: ParsableCommand {
 /// Starter runbooks, whose comments mark the author's decisions.
 enum Skeleton {
     enum Kind: String, ExpressibleByArgument, CaseIterable {
+        /// Restart the instances of an HTTP service that fail a health check.
+        case service
         /// Probe, approve, act and verify.
         case repair
         /// One node at a time, each healthy before the next.
@@ -64,10 +62,12 @@ enum Skeleton {
         let title = name.split { $0 == "_" || $0 == "-" }.joined(separator: " ")
         let body =
             switch kind {
+            case .service: self.service
             case .repair: self.repair
             case .rolling: self.rolling
             case .report: self.report
             }
+        let targets = kind == .service ? "servers: { role: web }      " : "members: { role: zookeeper }"
         return """
             # Describe the failure, its symptoms, and why these steps fix it.
             runbook: \(name)
@@ -75,12 +75,44 @@ enum Skeleton {
             severity: warning
 
             targets:
-              members: { role: zookeeper }         # a role from your configuration
+              \(targets)         # a role from your configuration
 
             steps:
             \(body)
             """
     }
+
+    private static let service = """
+          - id: check
+            probe: { targets: servers, http: { port: main, path: / } }   # 'main' is the node's 'port'
+
+          - id: route
+            choose:
+              - when: steps.check.results.all(r, r.answered && r.status == 200)
+                next: not_needed
+              - otherwise: restart
+              - if_unknown: escalate             # never act on an unknown state
+
+          - id: restart
+            run:
+              targets: steps.check.results.filter(r, !r.answered || r.status != 200).map(r, r.target)
+              service: web                       # an entry under 'services:' in your configuration
+              do: restart
+            timeout: 1m
+            verify: { http: { port: main, path: / }, expect: result.answered && result.status == 200, every: 2s }
+            if_failed: escalate
+
+          - id: done
+            finish: { outcome: succeeded }
+          - id: not_needed
+            finish: { outcome: not_needed }
+
+          - id: escalate
+            notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }}: ${{ run.reason }}" }
+          - id: give_up
+            finish: { outcome: escalated }
+
+        """
 
     private static let repair = """
           # A member that refuses the connection is down. One that responds but is not serving is waiting for a quorum.

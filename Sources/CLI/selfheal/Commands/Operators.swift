@@ -78,11 +78,12 @@ struct Cancel: AsyncParsableCommand {
     @OptionGroup var configuration: ConfigurationOption
 
     func run() async throws {
-        try await OperatorOptions.send(
-            .cancel(run: self.run, because: self.because),
-            self.configuration,
-            evenIfWrong: true
-        )
+        let request = OperatorRequest.cancel(run: self.run, because: self.because)
+        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
+        let answer = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
+            try await line.send(request)
+        }
+        Terminal.output(answer.text.printableLines)
     }
 }
 

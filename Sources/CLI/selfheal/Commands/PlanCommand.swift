@@ -36,7 +36,9 @@ struct PlanCommand: AsyncParsableCommand {
     var format = OutputFormat.text
 
     func run() async throws {
-        let (configuration, incomplete) = try self.configuration.loadWithIncompleteChannels()
+        let (configuration, incomplete) =
+            try self.configuration.standalone(toRun: self.file).map { ($0, [IncompleteChannel]()) }
+            ?? self.configuration.loadWithIncompleteChannels()
         let fitting = try PreparedRun.load(
             self.file,
             run: RunID("plan"),

@@ -144,7 +144,7 @@ struct ProbeCommand: AsyncParsableCommand {
     func run() async throws {
         let configuration = try self.configuration.loadForReading()
         let inventory = configuration.inventory
-        let nodes = try self.nodes(in: inventory)
+        let nodes = try Self.nodes(self.targets, in: inventory)
         let question = try self.kind.isMonitors ? nil : self.question()
         let prober: SocketProber
         let client: SSHClient
@@ -284,9 +284,10 @@ struct ProbeCommand: AsyncParsableCommand {
         return questions.isEmpty ? [usual] : questions
     }
 
-    private func nodes(in inventory: Inventory) throws -> [NodeName] {
+    /// Resolves node names and `role:NAME`, or exits with status 2.
+    static func nodes(_ targets: [String], in inventory: Inventory) throws -> [NodeName] {
         var names: [NodeName] = []
-        for word in self.targets {
+        for word in targets {
             let isRole = word.hasPrefix("role:")
             let found = inventory.nodes.filter {
                 isRole ? $0.roles.contains(String(word.dropFirst("role:".count))) : $0.name.text == word

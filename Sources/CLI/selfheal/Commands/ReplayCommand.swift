@@ -88,7 +88,9 @@ struct ReplayCommand: AsyncParsableCommand {
     }
 
     private func recording() async throws -> Recording {
-        let store = try JournalReader.open(try self.configuration.loadForStore())
+        let store = try JournalReader.open(
+            try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
+        )
         let recording = try await store.reporting { store in
             let summary = try await store.findRun(self.run)
             let id = RunID(summary.id)

@@ -52,7 +52,7 @@ struct Run: AsyncParsableCommand {
     var anyway = false
 
     func run() async throws {
-        let configuration = try self.configuration.load()
+        let configuration = try self.configuration.standalone(toRun: self.file) ?? self.configuration.load()
         let binding = try PreparedRun.load(
             self.file,
             run: RunNaming.fresh(),
@@ -107,7 +107,7 @@ struct Resume: AsyncParsableCommand {
     var quiet = false
 
     func run() async throws {
-        let configuration = try self.configuration.load()
+        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.load()
         let session = try await LiveSession.open(configuration, isQuiet: self.quiet)
         let run = try await session.runToResume(self.run)
         try await session.finish(run)

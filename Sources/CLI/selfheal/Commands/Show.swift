@@ -35,7 +35,7 @@ struct Runs: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let configuration = try self.configuration.loadForStore()
+        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
         let store = try JournalReader.open(configuration)
         let status = StoreState(configuration: configuration)
         let isDriven = status.engine != nil
@@ -82,7 +82,7 @@ struct Show: AsyncParsableCommand {
     var format = OutputFormat.text
 
     func run() async throws {
-        let configuration = try self.configuration.loadForStore()
+        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
         let store = try JournalReader.open(configuration)
         let summary = try await store.reporting { store -> RunSummary? in
             if let prefix = self.run {

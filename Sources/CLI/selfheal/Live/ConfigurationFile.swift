@@ -148,7 +148,7 @@ struct ConfigurationOption: ParsableArguments {
             )
         case .failure(let problem):
             Terminal.printMessage("the configuration '\(self.resolvedPath)' cannot be read: \(problem.reason)")
-            Terminal.printMessage("help: pass one with --config; examples/selfheal.yaml is a starting point")
+            Terminal.printMessage("help: pass one with --config, or create one with 'selfheal init'")
             throw ExitCode.askedWrongly
         }
     }

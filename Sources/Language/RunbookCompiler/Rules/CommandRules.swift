@@ -106,7 +106,7 @@ enum CommandRules {
                         "'\(program)' with SIGKILL gives the process no time to flush its data",
                         at: command.span,
                         help:
-                            "send SIGTERM first and wait several minutes, so that a broker can shut down cleanly"
+                            "send SIGTERM first and wait, so that the process can shut down cleanly"
                     )
                 ]
             }

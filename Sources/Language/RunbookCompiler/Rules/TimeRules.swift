@@ -157,7 +157,7 @@ enum TimeRules {
         let firstAct = region.acts.first { $0.effect.isMutating }?.index ?? .max
         return region.waits.compactMap { index in
             let step = region.steps[index]
-            guard step.routes.isEmpty else {
+            guard step.routes.isEmpty, !self.isFinalCheck(index, in: region, rules) else {
                 return nil
             }
             let isHalfWay = firstAct < index
@@ -171,6 +171,16 @@ enum TimeRules {
         }
     }
 
+    /// Whether a wait only confirms the result of a manual run, whose operator sees it fail.
+    ///
+    /// A Kafka or ZooKeeper node that stays down endangers the cluster, so its wait needs a notification anyway.
+    private static func isFinalCheck(_ index: Int, in region: RuleRegion, _ rules: LintRules) -> Bool {
+        !rules.isTriggered && region.loop == nil && region.branch == nil
+            && !region.acts.contains { $0.index > index && $0.effect.isMutating }
+            && !region.calls.contains { $0.index > index }
+            && RoleTraits.builtIn.allSatisfy { rules.selections(ofRole: $0.name).isEmpty }
+    }
+
     private static func triggers(_ rules: LintRules) -> [Diagnostic] {
         let isAutomatic = rules.plan.autonomy == .automatic
         return rules.syntax.triggers.flatMap { trigger -> [Diagnostic] in
@@ -179,7 +189,7 @@ enum TimeRules {
                 found.append(
                     .advice(
                         Code(443),
-                        "the trigger fires after a single probe, so an election or one lost packet can start a run",
+                        "the trigger fires after a single probe, so a short pause or one lost packet can start a run",
                         at: trigger.condition.span,
                         help: "add for: 30s, or as long as the cluster needs to recover on its own"
                     )

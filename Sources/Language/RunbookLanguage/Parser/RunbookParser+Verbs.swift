@@ -155,7 +155,9 @@ extension RunbookParser {
     private func run(_ reader: inout MappingReader) -> RunSyntax {
         var run = RunSyntax()
         run.targets = self.targets(&reader)
-        run.local = reader.bool("local")
+        // An invalid value is reported once, and not again as missing targets.
+        let hasTargets = run.targets != nil
+        run.local = reader.bool("local") ?? reader.keySpan("local").map { Spanned(!hasTargets, at: $0) }
         let service = reader.plainText("service")
         let verb = reader.text("do")
         if let service {

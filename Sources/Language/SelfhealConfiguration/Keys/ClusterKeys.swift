@@ -18,8 +18,7 @@ extension KeyTable {
                 "The value of /cluster/id in ZooKeeper. Recovery runbooks use it to check that they restored the right data."
             ),
             Key("zookeeper_chroot", .text, "The path at the end of Kafka's zookeeper.connect, such as /kafka."),
-        ] + NodeList.all.map { Key($0.key, .list(.table(.node)), $0.description) },
-        rules: [.atLeastOne(NodeList.all.map(\.key))]
+        ] + NodeList.all.map { Key($0.key, .list(.table(.node)), $0.description) }
     )
 
     static let node = KeyTable(

@@ -46,7 +46,11 @@ extension KeyTable {
             ),
             Key("agent", .either(.bool, .path), "Signs with an ssh-agent: true for SSH_AUTH_SOCK, or a socket."),
             Key("public_key", .text, "The agent's key to use, as in its .pub file."),
-            Key("known_hosts", .path, "A known_hosts file with further pinned keys. Selfheal never writes to it."),
+            Key(
+                "known_hosts",
+                .path,
+                "A known_hosts file with further pinned keys. Only 'inventory scan-keys' adds to it."
+            ),
             Key("jump", .texts, "The nodes or jump hosts to connect through, in order, or 'none'."),
             .become,
         ]

@@ -50,6 +50,10 @@ struct ConfigurationLayers {
     mutating func assemble(_ main: YAMLDocument) -> YAMLNode? {
         self.sought.append(main.file.path)
         self.files.append(SecretKeyNames.masking(main))
+        if let diagnostic = Diagnostic.ansibleInventory(main) {
+            self.sink.report(diagnostic)
+            return nil
+        }
         self.syntax += SecretKeyNames.diagnostics(of: main)
         guard let root = main.root else {
             return nil

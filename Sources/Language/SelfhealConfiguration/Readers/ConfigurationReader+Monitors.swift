@@ -72,7 +72,13 @@ extension ConfigurationReader {
                 return nil
             }
             guard let word = MonitorWord(rawValue: text.value) else {
-                texts.refuse(text, for: "monitors", known: MonitorWord.allCases.map(\.rawValue))
+                let known = MonitorWord.allCases.map(\.rawValue)
+                var refusal = Diagnostic.unknownWord(text.value, for: "monitors", at: text.span, known: known)
+                if ProbeDescriptor.all.contains(where: { $0.name == text.value }) {
+                    refusal.typo = nil
+                    refusal.help = "write '\(text.value): {}', with the probe's arguments between the braces"
+                }
+                self.sink.report(refusal)
                 return nil
             }
             return MonitorEntry(way: .word(word), name: text)

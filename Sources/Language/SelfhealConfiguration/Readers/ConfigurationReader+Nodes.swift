@@ -60,7 +60,9 @@ extension ConfigurationReader {
             placed += nodes
         }
         reader.finish()
-        if placed.isEmpty, !self.sink.diagnostics.hasErrors {
+        // Local commands and requests need no nodes, but an empty list of brokers or members is a mistake.
+        let expectsNodes = NodeList.all.contains { $0.role != nil && node[$0.key] != nil }
+        if placed.isEmpty, expectsNodes, !self.sink.diagnostics.hasErrors {
             self.sink.report(.noNodes(at: reader.span, help: help))
         }
         self.checkNodesAreDistinct(placed)

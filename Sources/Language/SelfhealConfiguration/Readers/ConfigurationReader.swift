@@ -25,7 +25,7 @@ struct ConfigurationReader {
     ///
     /// An unreadable cluster has no nodes.
     func configuration(_ root: YAMLNode) -> SelfhealConfiguration? {
-        let help = "a configuration needs 'cluster:' with the nodes"
+        let help = "a configuration needs 'cluster:' with the nodes, or 'cluster: {}' if it has none"
         guard
             var reader = MappingReader(
                 root,

@@ -1,0 +1,61 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// A variable of a host or a group.
+struct AnsibleVariable {
+    static let vaultHeader = "$ANSIBLE_VAULT"
+
+    /// The former names of connection variables.
+    private static let aliases = [
+        "ansible_ssh_host": "ansible_host", "ansible_ssh_port": "ansible_port", "ansible_ssh_user": "ansible_user",
+        "ansible_private_key_file": "ansible_ssh_private_key_file", "ansible_sudo": "ansible_become",
+        "ansible_sudo_user": "ansible_become_user",
+    ]
+    /// Parts of names that suggest a secret, erring towards leaving a variable out.
+    private static let secretWords = [
+        "pass", "pw", "secret", "token", "key", "cred", "auth", "vault", "jaas", "cert", "salt", "private", "licen",
+        "dsn", "hook", "cookie", "hash", "psk", "community", "bearer", "session", "seed", "login", "encrypt",
+    ]
+    /// Short words that suggest a secret only as a whole part of a name.
+    private static let secretParts: Set<Substring> = ["pin", "pat", "otp", "sig", "sas", "jwt", "sk"]
+    private static let labelLengthLimit = 64
+    /// A longer run of letters and digits may be a token.
+    private static let labelWordLimit = 19
+
+    let name: String
+    /// `nil` for a list or a mapping.
+    var value: String?
+    let place: SourceLine
+
+    init(name: String, value: String?, place: SourceLine) {
+        self.name = Self.aliases[name] ?? name
+        self.value = value
+        self.place = place
+    }
+
+    var subject: String { "variable \(self.name.quotedIfPlain)" }
+
+    /// The reason that the value cannot be used anywhere, or `nil`.
+    var problem: String? {
+        let name = self.name.lowercased()
+        let isSecret =
+            Self.secretWords.contains { name.contains($0) }
+            || !Self.secretParts.isDisjoint(with: name.split { !$0.isLetter })
+        if isSecret && name != "ansible_ssh_private_key_file" || self.value?.contains(Self.vaultHeader) == true {
+            return "it may be a secret, and secrets are never copied"
+        }
+        guard let value = self.value else {
+            return "it is a list or a mapping, and a label is text"
+        }
+        return value.contains("{{") || value.contains("{%") ? "it is a template, which only Ansible can evaluate" : nil
+    }
+
+    /// Whether the name and the value are short and plain, unlike a token or a URL with credentials.
+    var isLabel: Bool {
+        guard let value = self.value, !self.name.isEmpty, self.name.isPlain(allowing: "_-.") else {
+            return false
+        }
+        return value.count <= Self.labelLengthLimit && value.isPlain(allowing: "._-/:, ") && !value.contains("://")
+            && value.split { !$0.isLetter && !$0.isNumber }.allSatisfy { $0.count <= Self.labelWordLimit }
+    }
+}
