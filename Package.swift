@@ -161,7 +161,7 @@ let package = Package(
         module(
             "Runtime/ProjectFiles",
             [
-                "CLinux", "Doctor", "InventoryImport", "Monitoring", "RunCore", "RunPlan", "RunSimulator",
+                "CLinux", "CPages", "Doctor", "InventoryImport", "Monitoring", "RunCore", "RunPlan", "RunSimulator",
                 "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
                 "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine",
             ]

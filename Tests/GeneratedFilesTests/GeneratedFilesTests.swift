@@ -56,6 +56,10 @@ import Testing
         try Self.check("Sources/Base/RunbookSource/DiagnosticRegistry+Codes.swift", is: lists.codes)
     }
 
+    @Test func `the list of embedded files is current`() throws {
+        try Self.check("Sources/System/CPages/files.c", is: EmbeddedFileList.text(root: Self.root))
+    }
+
     private static let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
         .standardizedFileURL
 

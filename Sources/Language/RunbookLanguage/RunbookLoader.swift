@@ -48,8 +48,11 @@ package struct RunbookLoader: Sendable {
     /// Resolves the name of a runbook that is called from the file at `path`.
     ///
     /// A bare name such as `restart_brokers` is a file in the caller's directory. A name with a slash or an extension
-    /// is a path relative to it.
+    /// is a path relative to it. `builtin:NAME` is a shipped runbook.
     package static func path(of name: String, from path: String) -> String {
+        if let builtin = BuiltinPath.resolve(name, from: path) {
+            return builtin
+        }
         let isPath = name.contains("/") || name.hasSuffix(".yaml") || name.hasSuffix(".yml")
         let file = isPath ? name : "\(name).yaml"
         guard !file.hasPrefix("/") else {

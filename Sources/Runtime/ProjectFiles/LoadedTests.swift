@@ -3,6 +3,7 @@
 
 package import RunPlan
 import RunVocabulary
+import RunbookLanguage
 package import RunbookSource
 package import RunbookTesting
 package import RunbookYAML
@@ -37,7 +38,9 @@ package struct LoadedTests {
             return loaded
         }
         let directory = TextFile.directory(of: document.file.path)
-        let runbook = name.value.hasPrefix("/") || directory == "." ? name.value : "\(directory)/\(name.value)"
+        let runbook =
+            BuiltinPath.resolve(name.value, from: document.file.path)
+            ?? (name.value.hasPrefix("/") || directory == "." ? name.value : "\(directory)/\(name.value)")
         loaded.runbook = runbook
         let file = RunbookFile.load(runbook)
         loaded.plan = file.plan

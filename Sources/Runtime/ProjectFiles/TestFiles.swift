@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import RunbookLanguage
 
 /// Finds the test files that a path refers to.
 package enum TestFiles {
@@ -23,10 +24,13 @@ package enum TestFiles {
             return files.isEmpty
                 ? .failure(TextFile.Problem(reason: "there is no '*\(self.ending)' in or below it")) : .success(files)
         }
+        if BuiltinPath.name(in: path) != nil, case .failure(let problem) = TextFile.read(path) {
+            return .failure(problem)
+        }
         guard let beside = self.beside(path) else {
             return .success([path])
         }
-        guard access(beside, F_OK) == 0 else {
+        guard TextFile.exists(beside) else {
             return .failure(TextFile.Problem(reason: "there is no '\(beside)' next to it"))
         }
         return .success([beside])
@@ -34,6 +38,7 @@ package enum TestFiles {
 
     /// Returns the path where a runbook's tests would be, or `nil` if the path is not a runbook file.
     package static func beside(_ runbook: String) -> String? {
+        let runbook = BuiltinPath.name(in: runbook).map { "\(BuiltinPath.prefix)\($0).yaml" } ?? runbook
         guard !runbook.hasSuffix(self.ending), runbook.hasSuffix(".yaml") else {
             return nil
         }
@@ -53,6 +58,9 @@ package enum TestFiles {
 
     /// Returns the directory's entries, sorted so that reports do not depend on the file system.
     package static func names(in directory: String) -> [String] {
+        if directory == EmbeddedFiles.incidents {
+            return EmbeddedFiles.names(in: "examples/incidents")
+        }
         guard let stream = opendir(directory) else {
             return []
         }

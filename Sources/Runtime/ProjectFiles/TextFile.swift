@@ -3,8 +3,11 @@
 
 import CLinux
 import Glibc
+import RunbookLanguage
 
 /// Reads files named by the user, whole and up to a size limit.
+///
+/// A path that begins with `builtin:` names an embedded file.
 package enum TextFile {
     package struct Problem: Error {
         package let reason: String
@@ -18,6 +21,9 @@ package enum TextFile {
     private static let sizeLimit = 64 << 20
 
     package static func read(_ path: String) -> Result<[UInt8], Problem> {
+        if let name = BuiltinPath.name(in: path) {
+            return EmbeddedFiles.read(builtin: name)
+        }
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
             return .failure(self.lastProblem)
@@ -47,6 +53,9 @@ package enum TextFile {
     ///
     /// Use it for paths that come from a file instead of the user.
     package static func readStored(_ path: String) -> Result<[UInt8], Problem> {
+        if let name = BuiltinPath.name(in: path) {
+            return EmbeddedFiles.read(builtin: name)
+        }
         var status = stat()
         guard stat(path, &status) == 0 else {
             return .failure(self.lastProblem)
@@ -65,7 +74,12 @@ package enum TextFile {
         }
     }
 
-    private static var lastProblem: Problem {
+    /// Returns whether there is a file at the path, even if it cannot be read.
+    package static func exists(_ path: String) -> Bool {
+        BuiltinPath.name(in: path) == nil ? access(path, F_OK) == 0 : (try? self.read(path).get()) != nil
+    }
+
+    static var lastProblem: Problem {
         Problem(reason: String(cString: strerror(errno)).lowercased(), isMissing: errno == ENOENT)
     }
 }

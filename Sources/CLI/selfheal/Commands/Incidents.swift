@@ -7,6 +7,7 @@ import ProjectFiles
 import RunPlan
 import RunSimulator
 import RunVocabulary
+import RunbookLanguage
 import RunbookSource
 import RunbookTesting
 import RunbookYAML
@@ -46,25 +47,32 @@ struct Incidents: ParsableCommand {
 
     private static let ending = ".scenario.yaml"
 
-    private var directory: String { self.incidentFolder ?? SharedFiles.directory("examples/incidents") }
-    private var runbooks: String { self.runbookFolder ?? SharedFiles.directory("runbooks") }
+    private var directory: String { self.incidentFolder ?? EmbeddedFiles.incidents }
 
-    /// Identifies an incident's two files, following links; `nil` if one is missing.
-    private func inodes(of name: String) -> [ino_t]? {
-        let inodes = [Self.ending, ".yaml"].compactMap { suffix in
-            var status = stat()
-            return stat("\(self.directory)/\(name)\(suffix)", &status) == 0 ? status.st_ino : nil
+    /// Returns the path of a guarded runbook.
+    ///
+    /// The user's own incidents may refer to the user's own runbooks.
+    private func guardedPath(_ runbook: String) -> String {
+        let path = "\(self.runbookFolder ?? "runbooks")/\(runbook).yaml"
+        let isOwn = self.runbookFolder != nil || (self.incidentFolder != nil && TextFile.exists(path))
+        return isOwn ? path : BuiltinPath.prefix + runbook
+    }
+
+    /// Returns the contents of an incident's two files, or `nil` if one is missing.
+    private func contents(of name: String) -> [[UInt8]]? {
+        let files = [Self.ending, ".yaml"].compactMap {
+            try? TextFile.readStored("\(self.directory)/\(name)\($0)").get()
         }
-        return inodes.count == 2 ? inodes : nil
+        return files.count == 2 ? files : nil
     }
 
     func run() throws {
         let names = TestFiles.names(in: self.directory).filter { $0.hasSuffix(Self.ending) }
             .map { String($0.dropLast(Self.ending.count)) }
         // A renamed incident keeps its old name as symbolic links, and must be simulated only once.
-        var seen: Set<[ino_t]> = []
+        var seen: Set<[[UInt8]]> = []
         let chosen = names.filter { name in self.only.map { name.contains($0) } ?? true }
-            .filter { name in self.inodes(of: name).map { seen.insert($0).inserted } ?? true }
+            .filter { name in self.contents(of: name).map { seen.insert($0).inserted } ?? true }
         guard !chosen.isEmpty else {
             Terminal.printMessage(
                 names.isEmpty
@@ -86,7 +94,7 @@ struct Incidents: ParsableCommand {
     private func incident(_ name: String) throws -> Incident {
         let scenario = try self.scenario("\(self.directory)/\(name)\(Self.ending)")
         let unguarded = try self.account("\(self.directory)/\(name).yaml", in: scenario.withoutGuardRails)
-        let guarded = try self.account("\(self.runbooks)/\(unguarded.runbook).yaml", in: scenario)
+        let guarded = try self.account(self.guardedPath(unguarded.runbook), in: scenario)
         return Incident(name: name, title: scenario.title ?? "", unguarded: unguarded, guarded: guarded)
     }
 

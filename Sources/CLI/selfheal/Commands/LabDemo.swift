@@ -36,7 +36,7 @@ struct LabDemo: AsyncParsableCommand {
     var story = Story.quorum
 
     @Option(
-        help: "The runbook that heals. (default: runbooks/zookeeper_quorum_loss.yaml, or runbooks/cascade_failure.yaml)"
+        help: "The runbook that heals. (default: builtin:zookeeper_quorum_loss, or builtin:cascade_failure)"
     )
     var runbook: String?
 
@@ -48,7 +48,7 @@ struct LabDemo: AsyncParsableCommand {
     var takeDown = false
 
     private var runbookPath: String {
-        self.runbook ?? "runbooks/\(self.story == .cascade ? "cascade_failure" : "zookeeper_quorum_loss").yaml"
+        self.runbook ?? "builtin:\(self.story == .cascade ? "cascade_failure" : "zookeeper_quorum_loss")"
     }
 
     private var breakMode: BreakMode {

@@ -162,7 +162,7 @@ final class ServiceFiles: Sendable {
     ///
     /// The runbook is simulated whenever it or its tests change.
     private func objection(to plan: Plan, at path: String, _ configuration: SelfhealConfiguration) -> String? {
-        let tests = TestFiles.beside(path).flatMap { access($0, F_OK) == 0 ? $0 : nil }
+        let tests = TestFiles.beside(path).flatMap { TextFile.exists($0) ? $0 : nil }
         let key = "\(plan.digest) \(tests.map(Self.mark) ?? "") \(configuration.inventory.nodes.map(\.name.text))"
         if let known = self.found.withLock({ $0.trials[key] }) {
             return known

@@ -205,7 +205,12 @@ extension KeyTable {
     static let call = KeyTable(
         "call",
         [
-            Key("runbook", .string, required: true, "The name of a runbook in the same directory, or a relative path."),
+            Key(
+                "runbook",
+                .string,
+                required: true,
+                "The name of a runbook in the same directory, a relative path, or builtin:NAME."
+            ),
             Key("with", .map(.expression), "Expressions for its parameters."),
         ]
     )

@@ -10,7 +10,7 @@ extension KeyTable {
     static let watch = KeyTable("watch", otherWatchKeys + MonitorSettings.watchKeys)
 
     private static let otherWatchKeys: [Key] = [
-        Key("runbooks", .oneOrList(.path), "The files of the runbooks whose triggers the daemon evaluates."),
+        Key("runbooks", .oneOrList(.path), "The runbooks whose triggers the daemon evaluates: files, or builtin:NAME."),
         Key("load", .table(.load), "A limit on the cluster's load, above which triggers wait."),
         Key(
             "maintenance",

@@ -4,6 +4,7 @@
 import Monitoring
 import RunPlan
 import RunVocabulary
+import RunbookLanguage
 import RunbookSource
 import RunbookYAML
 
@@ -102,7 +103,8 @@ extension ConfigurationReader {
     /// It is matched by file name, because no other file is read here.
     private func expect(_ runbook: String, isWatched: Bool, for key: Spanned<String>, _ site: SelfhealConfiguration) {
         let isThere = site.watchedRunbooks.contains { path in
-            ["yaml", "yml"].contains { path.value.split(separator: "/").last == "\(runbook).\($0)" }
+            BuiltinPath.name(in: path.value) == runbook
+                || ["yaml", "yml"].contains { path.value.split(separator: "/").last == "\(runbook).\($0)" }
         }
         if isWatched, !isThere {
             let remedy = "add 'watch: { runbooks: [runbooks/\(runbook).yaml] }'"

@@ -5,6 +5,7 @@ import KeyTables
 import Monitoring
 import RunPlan
 import RunVocabulary
+import RunbookLanguage
 import RunbookSource
 import RunbookYAML
 
@@ -72,7 +73,9 @@ extension ConfigurationReader {
         }
         self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)
-        return (reader.texts("runbooks") ?? []).map { Spanned(self.directories.resolve($0), at: $0.span) }
+        return (reader.texts("runbooks") ?? []).map { path in
+            BuiltinPath.name(in: path.value) == nil ? Spanned(self.directories.resolve(path), at: path.span) : path
+        }
     }
 
     private func approver(_ text: Spanned<String>, _ people: [Person]) -> Approver? {

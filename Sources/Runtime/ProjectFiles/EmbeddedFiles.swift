@@ -1,0 +1,47 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CPages
+import RunbookLanguage
+import RunbookSource
+
+/// The repository's files that are embedded in the program: runbooks, their tests, incidents and language pages.
+package enum EmbeddedFiles {
+    private static let all: [String: [UInt8]] = {
+        var count = 0
+        let files = UnsafeBufferPointer(start: cpages_files(&count), count: count).map { file in
+            (String(cString: file.path), Array(String(cString: file.text).utf8))
+        }
+        return Dictionary(files) { first, _ in first }
+    }()
+
+    /// The path under which the incident pack can be read.
+    package static let incidents = BuiltinPath.prefix + "incidents"
+
+    /// The names of the shipped runbooks, sorted.
+    package static var runbookNames: [String] {
+        self.names(in: "runbooks").filter { !$0.hasSuffix(TestFiles.ending) }.map { String($0.dropLast(".yaml".count)) }
+    }
+
+    /// Returns a file by its path in the repository.
+    package static func bytes(of path: String) -> [UInt8]? {
+        self.all[path]
+    }
+
+    /// Returns the sorted names of the files in a directory of the repository.
+    package static func names(in directory: String) -> [String] {
+        self.all.keys.filter { $0.hasPrefix("\(directory)/") }.map { String($0.dropFirst(directory.count + 1)) }
+            .sorted()
+    }
+
+    /// Reads the file behind `builtin:NAME`.
+    static func read(builtin name: String) -> Result<[UInt8], TextFile.Problem> {
+        if let bytes = self.all[name.hasPrefix("incidents/") ? "examples/\(name).yaml" : "runbooks/\(name).yaml"] {
+            return .success(bytes)
+        }
+        let advice =
+            DidYouMean.suggestion(for: name, among: self.runbookNames).map { "did you mean '\($0)'?" }
+            ?? "'selfheal library list' shows the names"
+        return .failure(TextFile.Problem(reason: "there is no such built-in runbook; \(advice)", isMissing: true))
+    }
+}

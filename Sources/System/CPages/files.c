@@ -1,0 +1,280 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+// Generated from docs/language, examples/incidents, runbooks by 'make generate'. Do not edit.
+
+#include "CPages.h"
+
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+static const cpages_file files[] = {
+{"docs/language/README.md", (const unsigned char[]){
+#embed "../../../docs/language/README.md" suffix(,)
+0}},
+{"docs/language/approve.md", (const unsigned char[]){
+#embed "../../../docs/language/approve.md" suffix(,)
+0}},
+{"docs/language/call.md", (const unsigned char[]){
+#embed "../../../docs/language/call.md" suffix(,)
+0}},
+{"docs/language/choose.md", (const unsigned char[]){
+#embed "../../../docs/language/choose.md" suffix(,)
+0}},
+{"docs/language/expressions.md", (const unsigned char[]){
+#embed "../../../docs/language/expressions.md" suffix(,)
+0}},
+{"docs/language/finish.md", (const unsigned char[]){
+#embed "../../../docs/language/finish.md" suffix(,)
+0}},
+{"docs/language/for_each.md", (const unsigned char[]){
+#embed "../../../docs/language/for_each.md" suffix(,)
+0}},
+{"docs/language/notify.md", (const unsigned char[]){
+#embed "../../../docs/language/notify.md" suffix(,)
+0}},
+{"docs/language/parallel.md", (const unsigned char[]){
+#embed "../../../docs/language/parallel.md" suffix(,)
+0}},
+{"docs/language/pause.md", (const unsigned char[]){
+#embed "../../../docs/language/pause.md" suffix(,)
+0}},
+{"docs/language/probe.md", (const unsigned char[]){
+#embed "../../../docs/language/probe.md" suffix(,)
+0}},
+{"docs/language/request.md", (const unsigned char[]){
+#embed "../../../docs/language/request.md" suffix(,)
+0}},
+{"docs/language/routes.md", (const unsigned char[]){
+#embed "../../../docs/language/routes.md" suffix(,)
+0}},
+{"docs/language/rules.md", (const unsigned char[]){
+#embed "../../../docs/language/rules.md" suffix(,)
+0}},
+{"docs/language/run.md", (const unsigned char[]){
+#embed "../../../docs/language/run.md" suffix(,)
+0}},
+{"docs/language/set.md", (const unsigned char[]){
+#embed "../../../docs/language/set.md" suffix(,)
+0}},
+{"docs/language/undo.md", (const unsigned char[]){
+#embed "../../../docs/language/undo.md" suffix(,)
+0}},
+{"docs/language/wait.md", (const unsigned char[]){
+#embed "../../../docs/language/wait.md" suffix(,)
+0}},
+{"examples/incidents/aws_2017_wrong_argument.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/aws_2017_wrong_argument.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/aws_2017_wrong_argument.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/aws_2017_wrong_argument.yaml" suffix(,)
+0}},
+{"examples/incidents/aws_2025_stale_check.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/aws_2025_stale_check.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/aws_2025_stale_check.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/aws_2025_stale_check.yaml" suffix(,)
+0}},
+{"examples/incidents/bitnami_32542_empty_majority.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/bitnami_32542_empty_majority.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/bitnami_32542_empty_majority.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/bitnami_32542_empty_majority.yaml" suffix(,)
+0}},
+{"examples/incidents/broker_cascade.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/broker_cascade.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/broker_cascade.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/broker_cascade.yaml" suffix(,)
+0}},
+{"examples/incidents/failover_data_loss.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/failover_data_loss.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/failover_data_loss.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/failover_data_loss.yaml" suffix(,)
+0}},
+{"examples/incidents/github_2018_hasty_failover.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/github_2018_hasty_failover.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/github_2018_hasty_failover.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/github_2018_hasty_failover.yaml" suffix(,)
+0}},
+{"examples/incidents/google_diskerase_empty_set.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/google_diskerase_empty_set.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/google_diskerase_empty_set.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/google_diskerase_empty_set.yaml" suffix(,)
+0}},
+{"examples/incidents/honeycomb_2017_quorum_that_flaps.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/honeycomb_2017_quorum_that_flaps.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/honeycomb_2017_quorum_that_flaps.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/honeycomb_2017_quorum_that_flaps.yaml" suffix(,)
+0}},
+{"examples/incidents/honeycomb_2025_parallel_removal.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/honeycomb_2025_parallel_removal.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/honeycomb_2025_parallel_removal.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/honeycomb_2025_parallel_removal.yaml" suffix(,)
+0}},
+{"examples/incidents/pagerduty_2015_poison_packet.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/pagerduty_2015_poison_packet.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/pagerduty_2015_poison_packet.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/pagerduty_2015_poison_packet.yaml" suffix(,)
+0}},
+{"examples/incidents/pagerduty_2025_restart_loop.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/pagerduty_2025_restart_loop.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/pagerduty_2025_restart_loop.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/pagerduty_2025_restart_loop.yaml" suffix(,)
+0}},
+{"examples/incidents/pagerduty_symptom_restarted.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/pagerduty_symptom_restarted.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/pagerduty_symptom_restarted.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/pagerduty_symptom_restarted.yaml" suffix(,)
+0}},
+{"examples/incidents/seed_cascade_timeline.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/seed_cascade_timeline.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/seed_cascade_timeline.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/seed_cascade_timeline.yaml" suffix(,)
+0}},
+{"examples/incidents/seed_failover_data_loss.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/seed_failover_data_loss.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/seed_failover_data_loss.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/seed_failover_data_loss.yaml" suffix(,)
+0}},
+{"examples/incidents/slack_2022_gone_or_restarting.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/slack_2022_gone_or_restarting.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/slack_2022_gone_or_restarting.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/slack_2022_gone_or_restarting.yaml" suffix(,)
+0}},
+{"examples/incidents/strimzi_1001_bad_configuration.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/strimzi_1001_bad_configuration.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/strimzi_1001_bad_configuration.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/strimzi_1001_bad_configuration.yaml" suffix(,)
+0}},
+{"examples/incidents/strimzi_5263_recovery_cut_short.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/strimzi_5263_recovery_cut_short.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/strimzi_5263_recovery_cut_short.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/strimzi_5263_recovery_cut_short.yaml" suffix(,)
+0}},
+{"examples/incidents/wikimedia_2016_clients_pile_up.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/wikimedia_2016_clients_pile_up.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/wikimedia_2016_clients_pile_up.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/wikimedia_2016_clients_pile_up.yaml" suffix(,)
+0}},
+{"examples/incidents/wikimedia_2016_restart_of_all.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/wikimedia_2016_restart_of_all.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/wikimedia_2016_restart_of_all.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/wikimedia_2016_restart_of_all.yaml" suffix(,)
+0}},
+{"examples/incidents/wikimedia_2017_node_by_node.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/wikimedia_2017_node_by_node.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/wikimedia_2017_node_by_node.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/wikimedia_2017_node_by_node.yaml" suffix(,)
+0}},
+{"examples/incidents/wikimedia_2023_restarted_for_ever.scenario.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/wikimedia_2023_restarted_for_ever.scenario.yaml" suffix(,)
+0}},
+{"examples/incidents/wikimedia_2023_restarted_for_ever.yaml", (const unsigned char[]){
+#embed "../../../examples/incidents/wikimedia_2023_restarted_for_ever.yaml" suffix(,)
+0}},
+{"runbooks/broker_disk_full.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/broker_disk_full.test.yaml" suffix(,)
+0}},
+{"runbooks/broker_disk_full.yaml", (const unsigned char[]){
+#embed "../../../runbooks/broker_disk_full.yaml" suffix(,)
+0}},
+{"runbooks/cascade_failure.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/cascade_failure.test.yaml" suffix(,)
+0}},
+{"runbooks/cascade_failure.yaml", (const unsigned char[]){
+#embed "../../../runbooks/cascade_failure.yaml" suffix(,)
+0}},
+{"runbooks/consumer_lag.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/consumer_lag.test.yaml" suffix(,)
+0}},
+{"runbooks/consumer_lag.yaml", (const unsigned char[]){
+#embed "../../../runbooks/consumer_lag.yaml" suffix(,)
+0}},
+{"runbooks/kraft_quorum_loss.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/kraft_quorum_loss.test.yaml" suffix(,)
+0}},
+{"runbooks/kraft_quorum_loss.yaml", (const unsigned char[]){
+#embed "../../../runbooks/kraft_quorum_loss.yaml" suffix(,)
+0}},
+{"runbooks/multi_dc_failback.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/multi_dc_failback.test.yaml" suffix(,)
+0}},
+{"runbooks/multi_dc_failback.yaml", (const unsigned char[]){
+#embed "../../../runbooks/multi_dc_failback.yaml" suffix(,)
+0}},
+{"runbooks/multi_dc_failover.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/multi_dc_failover.test.yaml" suffix(,)
+0}},
+{"runbooks/multi_dc_failover.yaml", (const unsigned char[]){
+#embed "../../../runbooks/multi_dc_failover.yaml" suffix(,)
+0}},
+{"runbooks/restart_service.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/restart_service.test.yaml" suffix(,)
+0}},
+{"runbooks/restart_service.yaml", (const unsigned char[]){
+#embed "../../../runbooks/restart_service.yaml" suffix(,)
+0}},
+{"runbooks/rolling_restart_kafka.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/rolling_restart_kafka.test.yaml" suffix(,)
+0}},
+{"runbooks/rolling_restart_kafka.yaml", (const unsigned char[]){
+#embed "../../../runbooks/rolling_restart_kafka.yaml" suffix(,)
+0}},
+{"runbooks/rolling_restart_zookeeper.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/rolling_restart_zookeeper.test.yaml" suffix(,)
+0}},
+{"runbooks/rolling_restart_zookeeper.yaml", (const unsigned char[]){
+#embed "../../../runbooks/rolling_restart_zookeeper.yaml" suffix(,)
+0}},
+{"runbooks/under_replicated_partitions.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/under_replicated_partitions.test.yaml" suffix(,)
+0}},
+{"runbooks/under_replicated_partitions.yaml", (const unsigned char[]){
+#embed "../../../runbooks/under_replicated_partitions.yaml" suffix(,)
+0}},
+{"runbooks/zookeeper_fence_retired.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/zookeeper_fence_retired.test.yaml" suffix(,)
+0}},
+{"runbooks/zookeeper_fence_retired.yaml", (const unsigned char[]){
+#embed "../../../runbooks/zookeeper_fence_retired.yaml" suffix(,)
+0}},
+{"runbooks/zookeeper_hosts_lost.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/zookeeper_hosts_lost.test.yaml" suffix(,)
+0}},
+{"runbooks/zookeeper_hosts_lost.yaml", (const unsigned char[]){
+#embed "../../../runbooks/zookeeper_hosts_lost.yaml" suffix(,)
+0}},
+{"runbooks/zookeeper_member_lost.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/zookeeper_member_lost.test.yaml" suffix(,)
+0}},
+{"runbooks/zookeeper_member_lost.yaml", (const unsigned char[]){
+#embed "../../../runbooks/zookeeper_member_lost.yaml" suffix(,)
+0}},
+{"runbooks/zookeeper_quorum_loss.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/zookeeper_quorum_loss.test.yaml" suffix(,)
+0}},
+{"runbooks/zookeeper_quorum_loss.yaml", (const unsigned char[]){
+#embed "../../../runbooks/zookeeper_quorum_loss.yaml" suffix(,)
+0}},
+};
+
+const cpages_file *cpages_files(size_t *count) {
+    *count = sizeof files / sizeof *files;
+    return files;
+}
