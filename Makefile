@@ -2,8 +2,11 @@
 # make demo CASE=cascade   kills two of three brokers; with KAFKA_HOME=DIR they are real, and the demo counts lost records
 # make test            runs every test, including those with real servers
 # make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/lab.md)
+# make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/install.md)
+# make package         builds the Debian package and the tarball in dist/; BINARY=FILE packages an existing release build
+# make test-package    installs, runs, upgrades and removes the packages in a clean Debian container; needs root
 # make check           runs the linters and the tests except the integration tests; use it before a commit
-# make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics
+# make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics and embedded files
 # make incidents       compares unguarded automation with Selfheal in simulations of public incidents
 # make bench           measures the engine against minimal baselines
 # make bench-watch     measures probing 1,000 to 10,000 nodes against an epoll loop, and the idle daemon with 1,000 nodes
@@ -15,11 +18,14 @@
 #                      It also runs the verifier's tests with full-size clusters and all mutants
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka check build release bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka check build release install package test-package bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
 CASE ?= quorum
 SECONDS ?= 600
+PREFIX ?= /usr/local
+RELEASE = .build-release/release/selfheal
+BINARY = $(RELEASE)
 
 demo: packages-demo
 	$(SWIFT) build --product selfheal
@@ -46,6 +52,16 @@ build: packages-build
 
 release: packages-build
 	$(SWIFT) build --configuration release --product selfheal --static-swift-stdlib --scratch-path .build-release
+
+# This builds only if there is no release build, because root often has no Swift toolchain.
+install: packages-install $(if $(filter $(RELEASE),$(BINARY)),$(if $(wildcard $(RELEASE)),,release))
+	packaging/install '$(BINARY)' '$(PREFIX)' '$(DESTDIR)'
+
+package: packages-package $(if $(filter file,$(origin BINARY)),release)
+	packaging/build '$(BINARY)' dist
+
+test-package: packages-test-package package
+	$(if $(filter 0,$(shell id -u)),,sudo --preserve-env=MIRROR) scripts/test-package dist
 
 bench: packages-build
 	scripts/bench
@@ -91,9 +107,9 @@ format:
 	$(SWIFT) format --in-place --recursive Package.swift Sources Tests Benchmarks Fuzzing
 
 clean:
-	rm -rf .build .build-release .build-fuzz
+	rm -rf .build .build-release .build-fuzz .build-package dist
 
 # The targets are listed explicitly because make does not apply pattern rules to phony targets.
-.PHONY: packages-build packages-demo packages-test
-packages-build packages-demo packages-test: packages-%:
+.PHONY: packages-build packages-demo packages-test packages-install packages-package packages-test-package
+packages-build packages-demo packages-test packages-install packages-package packages-test-package: packages-%:
 	scripts/packages $*
