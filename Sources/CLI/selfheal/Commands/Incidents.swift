@@ -47,15 +47,16 @@ struct Incidents: ParsableCommand {
 
     private static let ending = ".scenario.yaml"
 
-    private var directory: String { self.incidentFolder ?? EmbeddedFiles.incidents }
+    /// The working directory's incidents take precedence over the embedded ones.
+    private var directory: String {
+        self.incidentFolder
+            ?? (TestFiles.names(in: "examples/incidents").isEmpty ? EmbeddedFiles.incidents : "examples/incidents")
+    }
 
-    /// Returns the path of a guarded runbook.
-    ///
-    /// The user's own incidents may refer to the user's own runbooks.
+    /// Returns the path of a guarded runbook, which is the built-in one unless the user has a copy.
     private func guardedPath(_ runbook: String) -> String {
         let path = "\(self.runbookFolder ?? "runbooks")/\(runbook).yaml"
-        let isOwn = self.runbookFolder != nil || (self.incidentFolder != nil && TextFile.exists(path))
-        return isOwn ? path : BuiltinPath.prefix + runbook
+        return self.runbookFolder != nil || TextFile.exists(path) ? path : BuiltinPath.prefix + runbook
     }
 
     /// Returns the contents of an incident's two files, or `nil` if one is missing.

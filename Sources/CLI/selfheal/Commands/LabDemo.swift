@@ -36,7 +36,7 @@ struct LabDemo: AsyncParsableCommand {
     var story = Story.quorum
 
     @Option(
-        help: "The runbook that heals. (default: builtin:zookeeper_quorum_loss, or builtin:cascade_failure)"
+        help: "The runbook that heals. (default: zookeeper_quorum_loss or cascade_failure, from runbooks/ or built in)"
     )
     var runbook: String?
 
@@ -48,7 +48,8 @@ struct LabDemo: AsyncParsableCommand {
     var takeDown = false
 
     private var runbookPath: String {
-        self.runbook ?? "builtin:\(self.story == .cascade ? "cascade_failure" : "zookeeper_quorum_loss")"
+        let name = self.story == .cascade ? "cascade_failure" : "zookeeper_quorum_loss"
+        return self.runbook ?? (TextFile.exists("runbooks/\(name).yaml") ? "runbooks/\(name).yaml" : "builtin:\(name)")
     }
 
     private var breakMode: BreakMode {
