@@ -66,7 +66,8 @@ import Testing
         } _: { runner, port in
             await runner.send(Self.act(port, repeating: .guarded))
         }
-        #expect(report == CommandReport(.exited(status: 202), standardOutput: "{\"id\": 7}"))
+        let headers = ["content-length: 9", "connection: close"]
+        #expect(report == CommandReport(.exited(status: 202), standardOutput: "{\"id\": 7}", headers: headers))
         let request = try #require(heard.withLock { $0 })
         #expect(request.head.first == "POST /x HTTP/1.1")
         #expect(request.header("x-run") == "r1")

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
 import RunbookLanguage
 import RunbookSource
 import RunbookYAML
@@ -60,16 +59,22 @@ package enum RunbookLibrary {
                 (path: RunbookLoader.normal("\(directory)/\(file)"), bytes: $0)
             }
         }
-        let conflicts = files.filter { self.exists($0.path) && (try? TextFile.readStored($0.path).get()) != $0.bytes }
+        let conflicts = files.filter {
+            NewFile.exists($0.path) && (try? TextFile.readStored($0.path).get()) != $0.bytes
+        }
         guard conflicts.isEmpty else {
             throw .conflict(conflicts.map(\.path))
         }
-        self.createDirectories(directory)
         var copied: [Copied] = []
         for file in files {
-            let isNew = !self.exists(file.path)
+            let isNew = !NewFile.exists(file.path)
             if isNew {
-                try self.create(file.path, file.bytes)
+                do throws(TextFile.Problem) {
+                    try NewFile.createDirectory(TextFile.directory(of: file.path))
+                    try NewFile.create(file.path, String(decoding: file.bytes, as: UTF8.self))
+                } catch {
+                    throw .notWritten(path: file.path, reason: error.reason)
+                }
             }
             copied.append(Copied(path: file.path, isNew: isNew))
         }
@@ -78,39 +83,5 @@ package enum RunbookLibrary {
 
     private static func path(of name: String) -> String {
         name.hasPrefix(BuiltinPath.prefix) ? name : BuiltinPath.prefix + name
-    }
-
-    /// Returns whether the name is taken, even by a dangling link.
-    private static func exists(_ path: String) -> Bool {
-        var status = stat()
-        return lstat(path, &status) == 0
-    }
-
-    /// Creates a directory and its parents.
-    ///
-    /// A failure is reported when the first file is created.
-    private static func createDirectories(_ directory: String) {
-        for end in directory.indices.filter({ directory[$0] == "/" }) + [directory.endIndex] {
-            mkdir(String(directory[..<end]), 0o755)
-        }
-    }
-
-    private static func create(_ path: String, _ bytes: [UInt8]) throws(Failure) {
-        // Never overwrite a file, even if two processes race.
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
-        guard descriptor >= 0 else {
-            throw .notWritten(path: path, reason: TextFile.lastProblem.reason)
-        }
-        defer { close(descriptor) }
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
-            if count < 0, errno != EINTR {
-                let reason = TextFile.lastProblem.reason
-                unlink(path)
-                throw .notWritten(path: path, reason: reason)
-            }
-            rest = rest.dropFirst(max(count, 0))
-        }
     }
 }

@@ -79,7 +79,7 @@ package enum TextFile {
         BuiltinPath.name(in: path) == nil ? access(path, F_OK) == 0 : (try? self.read(path).get()) != nil
     }
 
-    static var lastProblem: Problem {
+    private static var lastProblem: Problem {
         Problem(reason: String(cString: strerror(errno)).lowercased(), isMissing: errno == ENOENT)
     }
 }
