@@ -221,7 +221,8 @@ struct Transcript {
         _ decision: Vote.Decision = .granted,
         roles: [String] = ["sre"],
         digest: String? = nil,
-        step: StepKey? = nil
+        step: StepKey? = nil,
+        inputs: [String: String] = [:]
     ) throws -> [String] {
         let gate = self.machine.openGates.first?.gate
         let vote = Vote(
@@ -229,7 +230,8 @@ struct Transcript {
             roles: roles,
             decision: decision,
             digest: digest ?? gate?.digest ?? "",
-            comment: ""
+            comment: "",
+            inputs: inputs
         )
         return try self.send(.voted(step ?? gate?.step ?? "none", vote, at: self.now))
     }

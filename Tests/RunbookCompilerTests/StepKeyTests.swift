@@ -10,8 +10,8 @@ import Testing
 // verb.
 @Suite struct StepKeyTests {
     private static let verbs = [
-        ("probe", "probe: { targets: nodes, tcp: { port: client } }"),
-        ("wait", "wait: { targets: nodes, tcp: { port: client }, until: result.open }"),
+        ("probe", "probe: { targets: nodes, http: { port: client } }"),
+        ("wait", "wait: { targets: nodes, http: { port: client }, until: result.answered }"),
         ("run", "run: { targets: nodes, service: zookeeper, do: stop }"),
         ("request", "request: { method: GET, url: \"http://a/\", effect: reads }"),
         ("approve", "approve: { message: m, from: [role:sre], timeout: 5m, on_timeout: refused }"),
@@ -25,7 +25,7 @@ import Testing
         ("require", "require: size(nodes) > 0"), ("retry", "retry: { attempts: 2 }"),
         ("verify", "verify: { tcp: { port: client }, expect: result.open }"), ("timeout", "timeout: 1m"),
         ("undo", "undo: { request: { method: POST, url: \"http://a/\", effect: changes } }"), ("next", "next: done"),
-        ("steps", "steps: [{ id: inside, pause: 1s }]"),
+        ("steps", "steps: [{ id: inside, pause: 1s }]"), ("outputs", "outputs: { used: { type: int } }"),
     ]
 
     @Test(arguments: verbs) func `only keys without effect are refused`(verb: String, body: String) {

@@ -116,7 +116,7 @@ extension Decision {
         case .voteCounted(let step, let vote, let have, let needed):
             var same = vote
             same.digest = ""
-            let text = "\(step): \(vote.person) \(vote.decision.rawValue), \(have) of \(needed)"
+            let text = "\(step): \(vote.person) \(vote.decision.rawValue)\(vote.inputsText), \(have) of \(needed)"
             self.init(.voteCounted, step, .note(.voteCounted(step, same, have: have, needed: needed)), text)
         case .inDoubt(let step, let target, let reason):
             let place = target.map { " on \($0)" } ?? ""

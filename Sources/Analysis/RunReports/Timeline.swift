@@ -102,7 +102,7 @@ package struct Timeline {
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
             let left = gate.deadline.elapsed(since: at)
-            let how = "To approve: selfheal approve \(gate.voteArguments(in: self.run))"
+            let how = "To approve: selfheal approve \(gate.approveArguments(in: self.run))"
             let head =
                 "\(gate.step): waiting for \(gate.needed.counted("approval")) from \(who) (timeout "
                 + "\(left.rounded)). \(how)"
@@ -160,7 +160,7 @@ package struct Timeline {
         case .chose: return []
         case .voteCounted(let step, let vote, let have, let needed):
             let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"
-            let text = "approved by \(vote.person): \(step), \(have) of \(needed)\(comment)"
+            let text = "approved by \(vote.person)\(vote.inputsText): \(step), \(have) of \(needed)\(comment)"
             return [Line(at: at, weight: .main, text: text)]
         case .inDoubt(let step, let target, let reason):
             let place = target.map { " on \($0)" } ?? ""

@@ -171,6 +171,8 @@ package struct Gate: Hashable, Sendable {
     ///
     /// It covers the binding, the step, the message and the nodes affected after the gate.
     package var digest: String
+    /// The values that approvers choose, with the choices that were computed when the gate opened.
+    package var inputs: [ApprovalInput] = []
     /// The actions and nodes that the approval covers.
     var touches: [ApprovalScope.Touch]
 }

@@ -317,6 +317,9 @@ extension Vote {
         writer.field("decision", self.decision.rawValue)
         writer.field("digest", self.digest)
         writer.field("comment", self.comment)
+        if !self.inputs.isEmpty {
+            writer.field("inputs", JSON.object(self.inputs.map { JSONMember($0.key, .string($0.value)) }).canonical())
+        }
     }
 
     fileprivate init(_ reader: RecordReader) throws(ReplayError) {
@@ -330,6 +333,9 @@ extension Vote {
             digest: try reader.text("digest"),
             comment: try reader.text("comment")
         )
+        for member in reader.body["inputs"]?.members ?? [] {
+            self.inputs[member.name] = member.value.stringValue
+        }
     }
 }
 

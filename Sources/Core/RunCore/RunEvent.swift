@@ -128,8 +128,18 @@ package struct Vote: Hashable, Sendable {
     /// A vote for another digest does not count.
     package var digest: String
     package var comment: String
+    /// The texts of the gate's inputs, by name.
+    package var inputs: [String: String]
 
-    package init(person: PersonName, roles: [String], decision: Decision, digest: String, comment: String) {
+    package init(
+        person: PersonName,
+        roles: [String],
+        decision: Decision,
+        digest: String,
+        comment: String,
+        inputs: [String: String] = [:]
+    ) {
+        self.inputs = inputs
         self.person = person
         self.roles = roles
         self.decision = decision

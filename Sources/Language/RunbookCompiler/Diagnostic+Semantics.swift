@@ -168,8 +168,8 @@ extension Diagnostic {
 
     // MARK: Parameters
 
-    static func badDefault(_ name: String, _ kind: PlanParameter.Kind, at span: SourceSpan) -> Self {
-        self.error(210, "the default of '\(name)' is not \(kind.example)", at: span)
+    static func badDefault(_ name: String, expected: String, at span: SourceSpan) -> Self {
+        self.error(210, "the default of '\(name)' is not \(expected)", at: span)
     }
 
     static func unsuppliedParameter(_ name: String, isSecret: Bool, at span: SourceSpan) -> Self {

@@ -6,7 +6,7 @@ package import RunVocabulary
 /// The result of a request that succeeded.
 package enum ControlResult: Hashable, Sendable {
     /// The question of an open gate, with the digest that a vote quotes.
-    case question(run: RunID, step: StepKey, message: String, digest: String)
+    case question(run: RunID, step: StepKey, message: String, digest: String, inputs: [QuestionInput] = [])
     case approved(by: PersonName, step: StepKey, approvals: Int, needed: Int)
     case denied(by: PersonName, step: StepKey)
     /// The run is being cancelled, and these commands are being stopped.
@@ -19,7 +19,7 @@ package enum ControlResult: Hashable, Sendable {
     /// The result as a message for the operator.
     package var text: String {
         switch self {
-        case .question(let run, let step, let message, _):
+        case .question(let run, let step, let message, _, _):
             "Run \(run) is waiting for approval at '\(step)':\n\(message)"
         case .approved(let person, let step, let approvals, let needed):
             "\(person) approved '\(step)': \(approvals) of \(needed)"
@@ -33,5 +33,22 @@ package enum ControlResult: Hashable, Sendable {
         case .unfrozen(let previousState): "freeze lifted; it was \(previousState)"
         case .explanation(let text): text
         }
+    }
+}
+
+/// A value that an approver must give.
+package struct QuestionInput: Hashable, Sendable, Codable {
+    package var name: String
+    /// Describes the valid values, such as `a whole number`.
+    package var expectation: String
+    package var defaultText: String?
+    /// The value of the earlier approvals, which later ones must repeat.
+    package var agreedText: String?
+
+    package init(name: String, expectation: String, defaultText: String?, agreedText: String?) {
+        self.name = name
+        self.expectation = expectation
+        self.defaultText = defaultText
+        self.agreedText = agreedText
     }
 }

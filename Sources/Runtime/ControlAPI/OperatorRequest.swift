@@ -12,7 +12,8 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
         decision: VoteDecision,
         digest: String?,
         comment: String,
-        speakingFor: String?
+        speakingFor: String?,
+        inputs: [String: String] = [:]
     )
     case cancel(run: String, because: String)
     case settle(run: String, step: String, target: String?, happened: Bool, because: String)
@@ -24,7 +25,7 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
 
     package var run: String {
         switch self {
-        case .question(let run, _), .vote(let run, _, _, _, _, _), .cancel(let run, _), .settle(let run, _, _, _, _):
+        case .question(let run, _), .vote(let run, _, _, _, _, _, _), .cancel(let run, _), .settle(let run, _, _, _, _):
             run
         }
     }

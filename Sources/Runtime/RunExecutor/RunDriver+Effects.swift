@@ -89,7 +89,7 @@ extension Notice {
             severity: .critical,
             message: """
                 Approval needed (\(gate.needed) from \(gate.from.map(\.text).joined(separator: ", "))): \(gate.message)
-                To approve: selfheal approve \(gate.voteArguments(in: run))
+                To approve: selfheal approve \(gate.approveArguments(in: run))
                 To deny: selfheal deny \(gate.voteArguments(in: run))
                 """
         )

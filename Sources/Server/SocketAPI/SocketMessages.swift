@@ -15,14 +15,17 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
     package var text: String
     /// The gate's digest, in the answer to a `question`.
     package var digest: String?
+    /// The gate's inputs, in the answer to a `question`.
+    package var inputs: [QuestionInput]?
 
     /// Performs a request, and turns a ``ControlFailure`` into a refusal; other errors are thrown.
     package init(_ request: () async throws -> ControlResult) async throws {
         do {
             let result = try await request()
             self = .done(result.text)
-            if case .question(_, _, _, let digest) = result {
+            if case .question(_, _, _, let digest, let inputs) = result {
                 self.digest = digest
+                self.inputs = inputs
             }
         } catch let failure as ControlFailure {
             self = .refused(failure.text)

@@ -32,6 +32,9 @@ static const cpages_file files[] = {
 {"docs/language/notify.md", (const unsigned char[]){
 #embed "../../../docs/language/notify.md" suffix(,)
 0}},
+{"docs/language/outputs.md", (const unsigned char[]){
+#embed "../../../docs/language/outputs.md" suffix(,)
+0}},
 {"docs/language/parallel.md", (const unsigned char[]){
 #embed "../../../docs/language/parallel.md" suffix(,)
 0}},

@@ -28,6 +28,8 @@ extension SimulatedCluster {
         return candidates.first { question.isServed(by: $0) }.flatMap { self.place(of: $0.name) }.map(self.process)
     }
 
+    static let unscripted = Fact.string("the scenario does not give this probe's result; add it under 'answers'")
+
     /// The facts of a probe that only the scenario can answer.
     package func scriptedFacts(of node: NodeName?, asking question: ProbeRequest.Question) -> [String: Fact] {
         let given = self.answer(of: node, to: question)
@@ -40,8 +42,7 @@ extension SimulatedCluster {
             return ProbeRequest.Question.refusedFacts
         }
         guard let answer = given else {
-            let problem = "the scenario does not give this probe's result; add it under 'answers'"
-            return ["problem": .string(problem)].merging(server == nil ? [:] : ["answered": .bool(true)]) { $1 }
+            return ["problem": Self.unscripted].merging(server == nil ? [:] : ["answered": .bool(true)]) { $1 }
         }
         guard !answer.isSilent else {
             return SimulatedProcess.silence

@@ -52,7 +52,7 @@ extension SimulatedCluster {
             return performance
         case nil:
             var performance = self.perform(act, at: place, command: command)
-            performance.assumedFields = verb == nil ? ["stdout", "stderr", "exit_status"] : ["stdout", "stderr"]
+            performance.assumedFields = Set(["stdout", "stderr", "outputs"] + (verb == nil ? ["exit_status"] : []))
             return performance
         }
     }
@@ -95,7 +95,7 @@ extension SimulatedCluster {
             body = given
         }
         var report = CommandReport(.exited(status: status), standardOutput: body)
-        var assumed: Set<String> = answer == nil ? ["status", "body", "json"] : []
+        var assumed: Set<String> = answer == nil ? ["status", "body", "json", "outputs"] : []
         if case .strings(let given) = answer?.facts["headers"] {
             report.headers = given
         } else {

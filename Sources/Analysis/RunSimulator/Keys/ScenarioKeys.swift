@@ -37,6 +37,11 @@ extension KeyTable {
                 "Failures and output of commands. The first matching entry applies."
             ),
             Key(
+                "outputs",
+                .map(.map(.either(.text, .list(.text)))),
+                "The values of steps' declared outputs, by step id and name."
+            ),
+            Key(
                 "answers",
                 .list(.answer),
                 "Probe results that the simulator cannot derive. The matching entry with the latest 'from' applies."
@@ -136,6 +141,7 @@ extension KeyTable {
                 "The person's answer."
             ),
             Key("after", .distribution, "The time from the opening of a gate to the answer. Defaults to 1m."),
+            Key("inputs", .map(.text), "The values that the person gives to the inputs of gates, by name."),
             .chance("The percentage of requests that the person notices."),
         ]
     )

@@ -19,6 +19,7 @@ package struct Scenario: Hashable, Sendable {
     /// Sorted by name.
     package var people: [Person] = []
     package var commandOverrides: [CommandOverride] = []
+    var outputs: [GivenOutputs] = []
     /// The answers in time order.
     package var answers: [Answer] = []
     package var scripts: [Script] = []
@@ -290,6 +291,7 @@ extension Scenario {
         package var answer: Answer
         /// The delay after the gate opens.
         package var after: DurationDistribution
+        var inputs: [GivenValue] = []
         /// The probability in percent that the person sees the request, or `nil` for always.
         package var chance: Int?
 

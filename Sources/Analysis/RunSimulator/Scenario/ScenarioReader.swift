@@ -75,6 +75,7 @@ package struct ScenarioReader {
         scenario.faults = fields.elements("timeline").flatMap { self.faults($0, cluster) }.sorted { $0.at < $1.at }
         scenario.durations = fields.take("durations").map(self.durations) ?? scenario.durations
         scenario.people = fields.named("people").compactMap(self.person).sorted { $0.name < $1.name }
+        scenario.outputs = self.outputs(fields)
         scenario.commandOverrides = fields.elements("commands").compactMap { self.commandOverride($0, nodes) }
         scenario.answers = self.answers(fields.elements("answers"), nodes)
         let scripts = fields.named("scripts")
@@ -297,6 +298,7 @@ package struct ScenarioReader {
         var person = Scenario.Person(name: PersonName(pair.key.text), roles: roles, answer: answer ?? .grant)
         person.after = after ?? person.after
         person.chance = fields.chance()
+        person.inputs = self.values(fields.named("inputs"), fields)
         return person
     }
 

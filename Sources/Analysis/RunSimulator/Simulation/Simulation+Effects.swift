@@ -52,7 +52,13 @@ extension Simulation {
         }
         self.trace(.sent(act.step, act.target, act.summary))
         self.note(.act, step: act.step, target: act.target, act.line)
-        let performance = self.clusterState.send(act)
+        var performance = self.clusterState.send(act)
+        if performance.report.standardOutput.isEmpty, case .exited = performance.report.ending,
+            let text = self.scriptedOutput(of: self.machine?.state(ofRunning: act.step))
+        {
+            performance.report.standardOutput = text
+            performance.assumedFields.subtract(["stdout", "body", "json", "outputs"])
+        }
         if !performance.assumedFields.isEmpty, !act.step.text.hasPrefix("undo/") {
             self.assumedFields[act.step.stepName, default: []].formUnion(performance.assumedFields)
         }
@@ -126,7 +132,8 @@ extension Simulation {
             roles: person.roles,
             decision: person.answer == .deny ? .denied : .granted,
             digest: gate.digest,
-            comment: ""
+            comment: "",
+            inputs: self.inputs(of: person, at: gate)
         )
         self.handle(.voted(step, vote, at: self.now))
     }
@@ -158,7 +165,7 @@ extension Simulation {
         case .halted(let key, let reason): self.note(.note, step: key, "stopping early: \(reason)")
         case .chose(let key, let branch): self.choice = (key, branch)
         case .voteCounted(let key, let vote, let have, let needed):
-            self.note(.gate, step: key, "\(vote.person) approves (\(have) of \(needed))")
+            self.note(.gate, step: key, "\(vote.person) approves\(vote.inputsText) (\(have) of \(needed))")
         case .inDoubt(let key, let target, let reason):
             self.note(.note, step: key, target: target, "in doubt: \(reason)")
         case .stopping(let reason): self.note(.note, "stopping: \(reason)")

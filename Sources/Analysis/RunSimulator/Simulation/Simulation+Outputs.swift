@@ -36,10 +36,13 @@ extension Simulation {
                     continue
                 }
                 let isRequest = !Set(fields).isDisjoint(with: ["status", "body", "json", "headers"])
+                let place =
+                    fields.contains("outputs")
+                    ? "'outputs': { \(source): { … } }"
+                    : isRequest ? "'answers'." : "'commands': { step: \(source), \(fields[0]): … }"
                 let text =
                     "'\(key.stepName)' reads \(fields.joined(separator: " and ")) of '\(source)', which the scenario "
-                    + "does not give, so the simulator used success and empty output. Add it under "
-                    + (isRequest ? "'answers'." : "'commands': { step: \(source), \(fields[0]): … }")
+                    + "does not give, so the simulator used success and empty output. Add it under \(place)"
                 if !self.assumptions.contains(text) {
                     self.assumptions.append(text)
                 }

@@ -124,7 +124,7 @@ extension Simulation {
         self.handle(
             healthCheck.isObservation
                 ? .observed(request, reports: reports, at: self.now)
-                : .probed(request, reports: reports, at: self.now)
+                : .probed(request, reports: self.addingScriptedOutput(to: reports, answering: request), at: self.now)
         )
     }
 

@@ -460,23 +460,6 @@ package struct Simulation {
             .answerToNothing(answer.question.text, self.plan.runbook, at: answer.span, asked: asked)
         }
     }
-
-    private func strayMishaps() -> [Diagnostic] {
-        let names = self.plan.states.filter { $0.state.action.acting != nil }.map(\.state.step.text)
-        let states = self.plan.states.map(\.state)
-        let commands = states.filter { if case .run = $0.action { true } else { false } }.map(\.step.text)
-        let probes = states.filter { $0.action.sshProbe != nil }.map(\.step.text)
-        let commandOverrides = self.scenario.commandOverrides.compactMap { commandOverride -> Diagnostic? in
-            let known = commandOverride.exit == nil ? commands : commands + probes
-            guard let step = commandOverride.step, !known.contains(step.value) else {
-                return nil
-            }
-            return .overrideOfUnknownStep(step.value, self.plan.runbook, at: step.span, known: known)
-        }
-        let scripts = self.scenario.scripts.map(\.step).filter { !names.contains($0.value) }
-        return commandOverrides
-            + scripts.map { .scriptOfNoStep($0.value, self.plan.runbook, at: $0.span, known: names) }
-    }
 }
 
 extension Scenario.Fault {

@@ -20,7 +20,7 @@ package struct StepReads: Sendable {
             let words = expression.text.split { !($0.isLetter || $0.isNumber || $0 == "_") }
             self.words.formUnion(words.map { String($0) })
             for path in expression.referencedPaths.map(\.path) where path.count > 1 && path[0] == "steps" {
-                if path.count == 2 || path[2].hasPrefix("result") {
+                if path.count == 2 || path[2].hasPrefix("result") || path[2] == "outputs" {
                     self.steps.insert(StepName(path[1]))
                 }
             }
@@ -52,7 +52,8 @@ extension PlanState {
         case .forEach(let action): expressions.append(action.elements)
         case .call(let action): expressions += action.arguments.map { $0.value }
         case .pause(let length): expressions.append(length)
-        case .approve, .notify, .parallel, .set, .finish: break
+        case .approve(let action): expressions += (action.inputs ?? []).map(\.valuesFrom)
+        case .notify, .parallel, .set, .finish: break
         }
         if case .ssh(let words, _) = self.action.sshProbe {
             templates += words

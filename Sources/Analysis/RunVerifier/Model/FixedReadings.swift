@@ -46,11 +46,13 @@ struct FixedReadings {
     private let boundaryValues: BoundaryValues
 
     private let hasLabels: Bool
+    private let declared: DeclaredCandidates
 
     init(_ plan: Plan, _ binding: RunBinding, hasLabels: Bool) {
         self.hasLabels = hasLabels
         let inventory = binding.inventory
         self.boundaryValues = BoundaryValues(binding)
+        self.declared = DeclaredCandidates(self.boundaryValues, nodes: inventory.nodes)
         self.names = Set(plan.states.flatMap { Self.deciding(in: $0.state) { _ in true } }.flatMap(\.cel.freeNames))
         let sites = Dictionary(grouping: inventory.nodes.filter { $0.has(.kafkaBroker) }, by: \.datacenter)
         self.partitions = sites.values.map(\.count).max() ?? 0
@@ -60,12 +62,20 @@ struct FixedReadings {
     func read(by state: PlanState) -> [String] {
         let expressions = Self.deciding(in: state, self.names.contains)
         let compared = expressions.flatMap(self.boundaryValues.comparisons).compactMap(self.shortcoming)
-        return Set(expressions.flatMap { self.read(in: $0.cel.root) } + compared).sorted()
+        let isCutShort = self.declared.isCutShort(state)
+        let declared = isCutShort ? ["more than \(DeclaredCandidates.limit) combinations of its outputs or inputs"] : []
+        return Set(expressions.flatMap { self.read(in: $0.cel.root) } + compared + declared).sorted()
     }
 
     /// Returns the reason that the tried values may not cover both results of a comparison.
     private func shortcoming(of comparison: BoundaryValues.Term) -> String? {
         let (fields, most) = (comparison.fields, comparison.numbers.max() ?? 0)
+        if fields.contains("approved_by"), !comparison.words.isEmpty {
+            return "the names of approvers, which are not varied"
+        }
+        if let group = fields.intersection(["outputs", "inputs"]).min() {
+            return comparison.isUnsolved ? "arithmetic on '\(group)', whose boundary values cannot be determined" : nil
+        }
         if let field = fields.intersection(Self.partitionCounts).min(), most >= Double(max(self.partitions, 1)),
             !comparison.isCounted
         {
@@ -116,7 +126,8 @@ struct FixedReadings {
         case .select(let selection), .optionalSelect(let selection):
             switch selection.operand.kind {
             case .global("parameters"), .global("settings"), .global("steps"): nil
-            case .select(let outer) where ["labels", "ports", "json", "headers"].contains(outer.field): nil
+            case .select(let outer)
+            where ["labels", "ports", "json", "headers", "outputs", "inputs"].contains(outer.field): nil
             default: selection.field
             }
         default: nil

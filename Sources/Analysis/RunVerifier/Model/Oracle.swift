@@ -18,8 +18,13 @@ struct Oracle: Sendable {
     /// Its probe is answered by the state of the disks.
     private let fullDisk: KafkaAssumptions.FullDisk?
     /// The candidate outputs and response bodies: the empty text, those that the runbook compares with, and the assumed
-    /// ones.
+    /// ones, followed by those for the declared outputs of each step.
     let texts: [String]
+    let declared: DeclaredCandidates
+    /// The number of texts that are tried for every step.
+    private let commonTexts: Int
+    /// The indices of the texts for each list of declared outputs.
+    private let outputTexts: [[StepOutput]: Range<Int>]
 
     /// The fields that expose command output or response bodies.
     static let textFields: Set<String> = ["stdout", "body", "json"]
@@ -38,7 +43,32 @@ struct Oracle: Sendable {
         self.lags = Self.lags(boundaryValues.comparisons(of: ["lag_seconds", "lag_messages"]))
         self.triesRefusal = boundaryValues.reads(anyOf: ["answered"])
         self.readings = OracleReadings(boundaryValues)
-        self.texts = Self.texts(boundaryValues.comparisons(of: Self.textFields), prints)
+        self.declared = DeclaredCandidates(boundaryValues, nodes: binding.inventory.nodes)
+        var texts = Self.texts(boundaryValues.comparisons(of: Self.textFields), prints)
+        self.commonTexts = texts.count
+        var outputTexts: [[StepOutput]: Range<Int>] = [:]
+        for outputs in binding.plan.states.compactMap(\.state.outputs) where outputTexts[outputs] == nil {
+            let first = texts.count
+            texts += self.declared.texts(for: outputs)
+            outputTexts[outputs] = first..<texts.count
+        }
+        self.texts = texts
+        self.outputTexts = outputTexts
+    }
+
+    /// Returns the indices of the texts to try for a step, of which the first is the empty text.
+    func textIndices(for state: @autoclosure () -> PlanState?) -> [Int] {
+        let own = self.outputTexts.isEmpty ? nil : state()?.outputs.flatMap { self.outputTexts[$0] }
+        return Array(0..<self.commonTexts) + (own ?? 0..<0)
+    }
+
+    /// Returns the inputs that the next approver of a gate may give.
+    func inputs(at gate: Gate, in machine: RunMachine) -> [[String: String]] {
+        guard !gate.inputs.isEmpty else {
+            return [[:]]
+        }
+        let agreed = machine.openGates.first { $0.gate.step == gate.step }?.agreed ?? []
+        return agreed.isEmpty ? self.declared.votes(for: gate.inputs) : [agreed.texts]
     }
 
     private static func texts(_ comparisons: [BoundaryValues.Term], _ prints: [String]) -> [String] {
@@ -175,7 +205,8 @@ extension PlanState {
         case .run(let action): action.targets.map { [$0.nodes] } ?? []
         case .forEach(let action): [action.elements]
         case .call(let action): action.arguments.map(\.value)
-        case .request, .approve, .notify, .choose, .parallel, .set, .pause, .finish: []
+        case .approve(let action): action.inputs?.compactMap(\.valuesFrom) ?? []
+        case .request, .notify, .choose, .parallel, .set, .pause, .finish: []
         }
     }
 

@@ -89,7 +89,7 @@ struct OracleReadings: Sendable {
     }
 
     /// Returns the list lengths to try: 0, 1, and those that its size is compared with.
-    private static func sizes(of field: String, _ boundaryValues: BoundaryValues) -> [Int] {
+    static func sizes(of field: String, _ boundaryValues: BoundaryValues) -> [Int] {
         let counted = BoundaryValues.Term(joining: boundaryValues.comparisons(of: [field]).filter(\.isCounted))
         let sizes = Set(self.wholeCuts(around: counted) + [1]).filter { (0...self.sizeLimit).contains($0) }
         return sizes.sorted().map(Int.init)

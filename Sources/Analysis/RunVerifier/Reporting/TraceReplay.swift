@@ -199,7 +199,14 @@ struct TraceReplay {
                     isInjectedFault: !act.isDone(with: status)
                 )
             }
-        case .granted: self.addLine("an approver approves", line: self.openLine, importance: 4)
+        case .granted(let ask, let index):
+            let inputs = self.runState.inputs(at: ask, self.explorer.setting.oracle)[index]
+            let values = inputs.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ", ")
+            self.addLine(
+                "an approver approves\(inputs.isEmpty ? "" : " with \(values)")",
+                line: self.openLine,
+                importance: 4
+            )
         case .denied: self.addLine("an approver denies", line: self.openLine, importance: 4)
         case .notified(_, let isDelivered):
             if !isDelivered {

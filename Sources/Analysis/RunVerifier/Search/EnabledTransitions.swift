@@ -104,8 +104,8 @@ struct EnabledTransitions: Sendable {
     private let showsLeader: Bool
     /// Whether any expression reads a leader's facts about its followers.
     private let showsFollowers: Bool
-    /// The number of output texts to try, which is 1 if no expression reads them.
-    private let textCount: Int
+    /// Whether an expression can still read an output text.
+    private let readsTexts: Bool
     /// Whether a condition can still read `reassigning`.
     private let readsReassigning: Bool
     private let live: PlanRelevance.Live
@@ -118,8 +118,7 @@ struct EnabledTransitions: Sendable {
         self.showsFollowers = setting.view.reads(anyOf: ClusterModel.leaderFields, from: live)
         self.showsLeader = self.showsFollowers || setting.view.reads(anyOf: ["mode"], from: live)
         self.readsReassigning = setting.view.reads(anyOf: ["reassigning"], from: live)
-        self.textCount =
-            setting.view.reads(anyOf: Oracle.textFields, from: live) ? setting.oracle.texts.count : 1
+        self.readsTexts = setting.view.reads(anyOf: Oracle.textFields, from: live)
         let rules = setting.rules
         guard runState.outcome == nil else {
             // Elections continue after the run, and may reveal its effects only then.
@@ -132,7 +131,7 @@ struct EnabledTransitions: Sendable {
             return
         }
         for (index, ask) in runState.asks.enumerated() {
-            self.readNodes |= self.add(ask, index, setting)
+            self.readNodes |= self.add(ask, index, of: runState, setting)
         }
         self.addClocks(runState, setting)
         for index in runState.machine.doubts.indices {
@@ -190,10 +189,19 @@ struct EnabledTransitions: Sendable {
     // MARK: Pending requests
 
     /// Adds a request's transitions, and returns a bit mask of the nodes that it reads.
-    private mutating func add(_ ask: RunSearchState.PendingRequest, _ index: Int, _ setting: SearchSetting) -> UInt16 {
+    private mutating func add(
+        _ ask: RunSearchState.PendingRequest,
+        _ index: Int,
+        of runState: RunSearchState,
+        _ setting: SearchSetting
+    ) -> UInt16 {
         let rules = setting.rules
+        let readsTexts = self.readsTexts
+        func texts(of state: @autoclosure () -> PlanState?) -> [Int] {
+            readsTexts ? setting.oracle.textIndices(for: state()) : [0]
+        }
         switch ask {
-        case .visibility(_, let order):
+        case .visibility(let request, let order):
             let targets = order.targets.map { rules.index(of: $0) }
             let asksCluster = if case .kafka = order.question { true } else { false }
             var others = asksCluster ? rules.brokers + rules.controllers + rules.members : []
@@ -202,9 +210,10 @@ struct EnabledTransitions: Sendable {
             }
             let options = setting.oracle.options(for: order.question)
             let alternatives = setting.oracle.combinations(for: order.question, targets: order.targets.count)
-            var texts = setting.oracle.hasText(order.question) ? self.textCount : 1
+            var tried =
+                setting.oracle.hasText(order.question) ? texts(of: runState.machine.state(awaiting: request)) : [0]
             if case .kafka(let asked) = order.question, asked.contains(.replication), self.readsReassigning {
-                texts = 2
+                tried = [0, 1]
             }
             // The output of site programs is not modelled, so only the node's reachability matters.
             let shown =
@@ -222,7 +231,7 @@ struct EnabledTransitions: Sendable {
             self.addProbe(
                 index,
                 targets,
-                (options, alternatives, texts),
+                (options, alternatives, tried),
                 shown,
                 reminderFor: others,
                 mayLie: mayLie,
@@ -237,7 +246,15 @@ struct EnabledTransitions: Sendable {
             let targets = nodes.map { rules.index(of: $0) }
             self.questions.append(Question(words: nil, targets: nodes, live: ObjectIdentifier(self.live)))
             let others = targets.contains { $0.map(rules.hasQuorumMonitor) ?? false } ? rules.controllers : []
-            self.addProbe(index, targets, (1, 1, 1), NodeState.visibleBits, reminderFor: others, mayLie: true, setting)
+            self.addProbe(
+                index,
+                targets,
+                (1, 1, [0]),
+                NodeState.visibleBits,
+                reminderFor: others,
+                mayLie: true,
+                setting
+            )
             for node in (targets.compactMap { $0 } + others) where rules.kinds[node] != .member {
                 self.visibilities[self.visibilities.count - 1].mask[node] = NodeState.monitoredBits
             }
@@ -245,7 +262,14 @@ struct EnabledTransitions: Sendable {
         case .act:
             self.addEdge(.began(ask: index))
             return setting.checksTrueState ? rules.mask(rules.kinds.indices) : 0
-        case .running(let act, let isStopping): return self.addEndings(act, index, isStopping, setting)
+        case .running(let act, let isStopping):
+            return self.addEndings(
+                act,
+                index,
+                isStopping,
+                texts(of: runState.machine.state(ofRunning: act.step)),
+                setting
+            )
         case .inquiry(let act, _, let hasHappened?):
             let target = act.target.flatMap { rules.index(of: $0) }
             let ending: Move.Ending = hasHappened ? .doneBefore : .neverSent
@@ -256,7 +280,13 @@ struct EnabledTransitions: Sendable {
             return rules.neighbours(of: target.map { [$0] } ?? [], asksCluster: false)
         case .inquiry(let act, let isStopping, nil):
             self.addEdge(.ended(ask: index, .neverSent))
-            let read = self.addEndings(act, index, isStopping, setting)
+            let read = self.addEndings(
+                act,
+                index,
+                isStopping,
+                texts(of: runState.machine.state(ofRunning: act.step)),
+                setting
+            )
             if act.repeating != .guarded {
                 self.addEnding(.doubtful, act, index, setting)
                 self.addEnding(.doubtfulAndDone, act, index, setting)
@@ -264,7 +294,9 @@ struct EnabledTransitions: Sendable {
             return read
         case .gate:
             if setting.assumptions.approvals.contains(.granted) {
-                self.addEdge(.granted(ask: index))
+                for inputs in runState.inputs(at: index, setting.oracle).indices {
+                    self.addEdge(.granted(ask: index, inputs: inputs))
+                }
             }
             if setting.assumptions.approvals.contains(.denied) {
                 self.addEdge(.denied(ask: index))
@@ -282,7 +314,7 @@ struct EnabledTransitions: Sendable {
     private mutating func addProbe(
         _ index: Int,
         _ targets: [Int?],
-        _ answers: (options: Int, alternatives: Int, texts: Int),
+        _ answers: (options: Int, alternatives: Int, texts: [Int]),
         _ shown: UInt16,
         reminderFor others: [Int],
         mayLie: Bool,
@@ -295,15 +327,15 @@ struct EnabledTransitions: Sendable {
             visibility.mask[node] = shown
             visibility.roles[node] = setting.rules.kinds[node] == .member ? NodeState.roleBits : 0
         }
-        let variants = answers.alternatives * answers.texts
-        if variants > 1 {
+        let variants = answers.texts.flatMap { ($0 * answers.alternatives)..<(($0 + 1) * answers.alternatives) }
+        if variants.count > 1 {
             visibility.targets = targets
             visibility.options = answers.options
             visibility.alternatives = answers.alternatives
         }
         self.visibilities.append(visibility)
         let number = self.visibilities.count - 1
-        for variant in 0..<variants {
+        for variant in variants {
             self.drafts.append(
                 Draft(kind: .answer(visibility: number), move: .answer(ask: index, variant: variant, lie: nil))
             )
@@ -329,6 +361,7 @@ struct EnabledTransitions: Sendable {
         _ act: Action,
         _ index: Int,
         _ isStopping: Bool,
+        _ texts: [Int],
         _ setting: SearchSetting
     ) -> UInt16 {
         let target = act.target.flatMap { setting.rules.index(of: $0) }
@@ -337,7 +370,7 @@ struct EnabledTransitions: Sendable {
         }
         let needs = target.map { (node: $0, isCut: false) }
         self.addEnding(.done, act, index, setting, needs: needs)
-        for text in 1..<self.textCount {
+        for text in texts.dropFirst() {
             self.addEnding(.done, act, index, setting, needs: needs)
             self.drafts[self.drafts.count - 1].move = .printed(ask: index, text: text)
         }

@@ -43,7 +43,7 @@ struct EventMaker: Sendable {
                 CommandReport(.exited(status: status)),
                 hasHappened: runState.asks[ask].act?.isDone(with: status) ?? false
             )
-        case .granted(let ask): .granted(ask)
+        case .granted(let ask, let inputs): .granted(ask, inputs: runState.inputs(at: ask, self.oracle)[inputs])
         case .denied(let ask): .denied(ask)
         case .notified(let ask, let isDelivered): .notified(ask, isDelivered: isDelivered)
         case .timer: .timer

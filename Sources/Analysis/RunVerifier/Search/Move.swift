@@ -22,7 +22,8 @@ enum Move: Hashable, Sendable {
     case printed(ask: Int, text: Int)
     /// The command exited with a status that a condition mentions.
     case exited(ask: Int, status: Int)
-    case granted(ask: Int)
+    /// An approval with one of the candidate inputs.
+    case granted(ask: Int, inputs: Int)
     case denied(ask: Int)
     case notified(ask: Int, isDelivered: Bool)
     case timer

@@ -37,7 +37,7 @@ struct RunSearchState: Sendable {
         ///
         /// `hasHappened` is kept in the search state, because an in-doubt report does not contain it.
         case ended(Int, CommandReport, hasHappened: Bool)
-        case granted(Int)
+        case granted(Int, inputs: [String: String])
         case denied(Int)
         case notified(Int, isDelivered: Bool)
         case timer
@@ -176,7 +176,7 @@ struct RunSearchState: Sendable {
             self.now = self.now + .seconds(1)
             let effect = Self.act(self.asks.remove(at: index)).effect
             return .ended(effect, report, at: self.now)
-        case .granted(let index): return self.vote(at: index, .granted)
+        case .granted(let index, let inputs): return self.vote(at: index, .granted, inputs: inputs)
         case .denied(let index): return self.vote(at: index, .denied)
         case .notified(let index, let isDelivered):
             guard case .notice(let notice) = self.asks.remove(at: index) else {
@@ -215,8 +215,13 @@ struct RunSearchState: Sendable {
         }
     }
 
+    /// Returns the inputs that the next approver may give at a pending gate.
+    func inputs(at ask: Int, _ oracle: Oracle) -> [[String: String]] {
+        if case .gate(let gate) = self.asks[ask] { oracle.inputs(at: gate, in: self.machine) } else { [] }
+    }
+
     /// Casts a vote after half of the gate's timeout, so that facts from before the gate are stale.
-    private mutating func vote(at index: Int, _ decision: Vote.Decision) -> RunEvent {
+    private mutating func vote(at index: Int, _ decision: Vote.Decision, inputs: [String: String] = [:]) -> RunEvent {
         guard case .gate(let gate) = self.asks[index] else {
             preconditionFailure("people are asked at gates")
         }
@@ -232,7 +237,14 @@ struct RunSearchState: Sendable {
             case .person: break
             }
         }
-        let vote = Vote(person: person, roles: roles, decision: decision, digest: gate.digest, comment: "")
+        let vote = Vote(
+            person: person,
+            roles: roles,
+            decision: decision,
+            digest: gate.digest,
+            comment: "",
+            inputs: inputs
+        )
         return .voted(gate.step, vote, at: self.now)
     }
 

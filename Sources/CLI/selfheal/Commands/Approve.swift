@@ -46,6 +46,7 @@ struct VoteArguments: ParsableArguments {
     func send(
         _ decision: OperatorRequest.VoteDecision,
         digest: String?,
+        inputs: [String: String] = [:],
         _ configuration: SelfhealConfiguration
     ) async throws {
         let vote = OperatorRequest.vote(
@@ -54,7 +55,8 @@ struct VoteArguments: ParsableArguments {
             decision: decision,
             digest: digest,
             comment: self.comment,
-            speakingFor: self.other
+            speakingFor: self.other,
+            inputs: inputs
         )
         let answer = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
             try await line.send(vote)
@@ -75,21 +77,49 @@ struct Approve: AsyncParsableCommand {
 
     @OptionGroup var vote: VoteArguments
 
+    @Option(
+        name: .customLong("input"),
+        help: ArgumentHelp("A value that the gate asks for. Repeat it for each input.", valueName: "name=value")
+    )
+    var inputs: [String] = []
+
     @Flag(name: .shortAndLong, help: "Do not ask for confirmation.")
     var yes = false
+
+    func validate() throws {
+        _ = try self.givenInputs()
+    }
+
+    private func givenInputs() throws -> [String: String] {
+        var values: [String: String] = [:]
+        for word in self.inputs {
+            let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            guard parts.count == 2 else {
+                throw ValidationError("--input needs NAME=VALUE, not '\(word)'")
+            }
+            guard values.updateValue(parts[1], forKey: parts[0]) == nil else {
+                throw ValidationError("--input \(parts[0]) is given twice")
+            }
+        }
+        return values
+    }
 
     func run() async throws {
         let configuration = try self.vote.configuration.loadForOperator()
         var digest = self.vote.digest
+        var inputs = try self.givenInputs()
         if digest == nil, Terminal.isInteractive {
-            digest = try await self.showQuestion(configuration)
+            (digest, inputs) = try await self.showQuestion(configuration, given: inputs)
         }
-        try await self.vote.send(.granted, digest: digest, configuration)
+        try await self.vote.send(.granted, digest: digest, inputs: inputs, configuration)
         await StoreState(configuration: configuration).printFreezeNotice()
     }
 
-    /// Shows the open question, asks for confirmation, and returns the question's digest.
-    private func showQuestion(_ configuration: SelfhealConfiguration) async throws -> String? {
+    /// Shows the open question, asks for the inputs and for confirmation, and returns the question's digest and the inputs.
+    private func showQuestion(
+        _ configuration: SelfhealConfiguration,
+        given: [String: String]
+    ) async throws -> (String?, [String: String]) {
         let request = OperatorRequest.question(run: self.vote.run, step: self.vote.step)
         let question = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
             try await line.send(request)
@@ -97,14 +127,19 @@ struct Approve: AsyncParsableCommand {
         Terminal.printMessage(question.text.printableLines)
         // A shell makes a typed command the leader of the foreground process group. A command in a script is not, and must not block.
         guard !self.yes, tcgetpgrp(STDIN_FILENO) == getpid() else {
-            return question.digest
+            return (question.digest, given)
         }
-        Terminal.write("Approve? [yes/no] ", to: STDERR_FILENO)
-        guard ["y", "yes"].contains(readLine()?.lowercased().filter { !$0.isWhitespace }) else {
+        func ask(_ prompt: String) -> String? {
+            Terminal.write(prompt, to: STDERR_FILENO)
+            return readLine()
+        }
+        guard let inputs = await (question.inputs ?? []).values(given: given, ask: ask),
+            ["y", "yes"].contains(ask("Approve? [yes/no] ")?.lowercased().filter { !$0.isWhitespace })
+        else {
             Terminal.printMessage("No vote was cast. To refuse the request, use 'selfheal deny'.")
             throw ExitCode.negativeResult
         }
-        return question.digest
+        return (question.digest, inputs)
     }
 }
 

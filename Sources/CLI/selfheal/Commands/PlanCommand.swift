@@ -228,6 +228,9 @@ extension PlanPreview.Step {
                 "needs   \(action.needed.counted("approval")) from \(who); \(action.onTimeout.rawValue) "
                     + "after \(action.timeout) without an answer"
             )
+            for input in action.inputs ?? [] {
+                lines.append("asks    \(input.valuesFrom.map { "\(input.name): one of \($0.text)" } ?? input.line)")
+            }
         }
         if case .notify(let action) = self.state.action {
             lines.append("notify  \(action.channels.joined(separator: ", "))")

@@ -5,6 +5,7 @@ import ControlAPI
 import Foundation
 import Glibc
 import RunCore
+import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
@@ -90,19 +91,26 @@ struct TerminalApprovals {
         case "n", "no": decision = .denied
         default:
             Terminal.printMessage(
-                "not answered; to approve later, run 'selfheal approve \(gate.voteArguments(in: self.run))'"
+                "not answered; to approve later, run 'selfheal approve \(gate.approveArguments(in: self.run))'"
             )
             return
         }
-        let request = OperatorRequest.vote(
-            run: self.run.text,
-            step: gate.step.text,
-            decision: decision,
-            digest: gate.digest,
-            comment: "at the terminal",
-            speakingFor: nil
-        )
         do {
+            guard let inputs = decision == .granted ? await self.inputs(of: gate) : [:] else {
+                Terminal.printMessage(
+                    "not answered; to approve later, run 'selfheal approve \(gate.approveArguments(in: self.run))'"
+                )
+                return
+            }
+            let request = OperatorRequest.vote(
+                run: self.run.text,
+                step: gate.step.text,
+                decision: decision,
+                digest: gate.digest,
+                comment: "at the terminal",
+                speakingFor: nil,
+                inputs: inputs
+            )
             let answer = try await self.answer(request)
             if !answer.isDone {
                 Terminal.printMessage(answer.text)
@@ -110,6 +118,36 @@ struct TerminalApprovals {
         } catch {
             Terminal.printMessage(EngineError(describing: error).message)
         }
+    }
+
+    /// Prompts for the gate's inputs until each is valid, and returns `nil` if the user gives up.
+    ///
+    /// The user types the values of earlier approvers too, because those may have voted after the question was shown.
+    private func inputs(of gate: Gate) async -> [String: String]? {
+        var values: [String: String] = [:]
+        for input in gate.inputs {
+            let question = QuestionInput(
+                name: input.name,
+                expectation: input.type.expectation,
+                defaultText: input.defaultText,
+                agreedText: nil
+            )
+            while values[input.name] == nil {
+                let typed = await [question].values(given: [:]) { prompt in
+                    Terminal.prompt(prompt)
+                    return await Self.readLine()
+                }
+                guard let text = typed?[input.name], !Task.isCancelled else {
+                    return nil
+                }
+                do throws(InputProblem) {
+                    values[input.name] = try input.value(of: text).value.text
+                } catch {
+                    Terminal.printMessage(error.message)
+                }
+            }
+        }
+        return values
     }
 
     /// Withdraws the prompt when other approvers have closed the gate.

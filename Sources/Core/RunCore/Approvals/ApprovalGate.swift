@@ -14,8 +14,8 @@ package import RunVocabulary
 /// ```
 ///
 /// One denial closes the gate. A vote counts if the voter is eligible, did not request the run (unless that is
-/// allowed), has not voted yet, and quotes the digest of what the gate shows. The step machine removes the gate when
-/// the run is cancelled.
+/// allowed), has not voted yet, and quotes the digest of what the gate shows. The first approval chooses the gate's
+/// inputs, and later ones must carry the same values. The step machine removes the gate when the run is cancelled.
 package struct ApprovalGate: Hashable, Sendable {
     package enum Answer: Hashable, Sendable {
         case counted(have: Int)
@@ -30,6 +30,8 @@ package struct ApprovalGate: Hashable, Sendable {
     private let requester: PersonName
     private let requesterMayApprove: Bool
     private var granted: [PersonName] = []
+    /// The inputs of the approvals so far.
+    package private(set) var agreed: [InputValue] = []
 
     package init(gate: Gate, requester: PersonName, requesterMayApprove: Bool) {
         precondition(gate.needed > 0, "the compiler rejects a gate that needs nobody")
@@ -52,6 +54,13 @@ package struct ApprovalGate: Hashable, Sendable {
         guard vote.decision == .granted else {
             return .denied(by: vote.person)
         }
+        guard let values = try? self.gate.values(of: vote.inputs) else {
+            return .ignored(.invalidInputs)
+        }
+        guard self.granted.isEmpty || values == self.agreed else {
+            return .ignored(.otherInputs)
+        }
+        self.agreed = values
         self.granted.append(vote.person)
         return self.granted.count >= self.gate.needed ? .granted(by: self.granted) : .counted(have: self.granted.count)
     }
@@ -84,5 +93,7 @@ package enum VoteRefusal: String, Hashable, Sendable {
     case notAnApprover = "they are not an eligible approver"
     case ownRequest = "they requested the run"
     case duplicate = "they have already voted"
+    case invalidInputs = "its inputs are missing or invalid"
+    case otherInputs = "its inputs differ from those of the earlier approvals"
     case gateNotOpen = "that step is not waiting for approval"
 }

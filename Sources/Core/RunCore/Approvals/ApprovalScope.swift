@@ -46,6 +46,7 @@ struct ApprovalScope {
     }
 
     private let plan: Plan
+    private let gateName: String
     private let behind: [StateID]
     /// The `on_failure` and `finally` lists that are reachable from the gate.
     private let endingRegions: [RegionID]
@@ -60,6 +61,7 @@ struct ApprovalScope {
 
     init(of gate: StateID, in plan: Plan) {
         self.plan = plan
+        self.gateName = plan[gate].step.text
         self.generatedText = GeneratedText(in: plan)
         self.behind = Self.states(behind: gate, in: plan) { $0.nextWithoutApproval }
         let isInMain = gate.region == Plan.main
@@ -136,11 +138,19 @@ struct ApprovalScope {
     private func isKnownAtGate(_ expression: Expression, in stepContext: StepContext = StepContext()) -> Bool {
         !expression.cel.referencedPaths.contains { reference in
             switch reference.root {
-            case "steps": reference.path.count < 2 || self.laterSteps.contains(reference.path[1])
+            case "steps":
+                reference.path.count < 2 || self.laterSteps.contains(reference.path[1])
+                    || self.readsVotes(reference.path)
             case "run": true
             default: self.laterNames[reference.root] != nil || stepContext.unknown[reference.root] != nil
             }
         }
+    }
+
+    /// Whether a path that starts with `steps` reads the inputs or the approvers of this gate.
+    private func readsVotes(_ path: [String]) -> Bool {
+        path.count > 2 && path[1] == self.gateName
+            && [DeclaredFields.inputs, DeclaredFields.approvedBy].contains(path[2])
     }
 
     /// The source of an expression's value that is determined after the gate.

@@ -21,6 +21,8 @@ struct ApprovalSubject {
     let touches: [ApprovalScope.Touch]
     let isInMainRegion: Bool
     let canUndo: Bool
+    /// The inputs, with the choices that were computed.
+    var inputs: [ApprovalInput] = []
 
     /// Version 2: the digest of canonical JSON that contains no sentence written by the engine.
     ///
@@ -33,15 +35,19 @@ struct ApprovalSubject {
         let variables = self.variables.map { name, value in
             JSONMember(name, generated.variables.contains(name) ? .null : Self.json(value))
         }
-        let subject = JSON.object([
+        var members = [
             JSONMember("version", .int(2)),
             JSONMember("binding", .string(self.binding)),
             JSONMember("step", .string(self.step.text)),
             JSONMember("message", .array(values)),
             JSONMember("variables", .object(variables)),
             JSONMember("affected", .array(self.touches.map(Self.json))),
-        ])
-        return ContentDigest(ofCanonical: subject).description
+        ]
+        if !self.inputs.isEmpty {
+            let choices = self.inputs.map { JSONMember($0.name, .array($0.type.values.map { .string($0) })) }
+            members.append(JSONMember("choices", .object(choices)))
+        }
+        return ContentDigest(ofCanonical: .object(members)).description
     }
 
     /// The step's effect and condition are in the plan, which the binding covers.

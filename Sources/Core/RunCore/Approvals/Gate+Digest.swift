@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
 package import RunVocabulary
 
 extension Gate {
@@ -20,6 +21,12 @@ extension Gate {
     /// The arguments of `selfheal approve` and `selfheal deny` that vote on exactly this question.
     package func voteArguments(in run: RunID) -> String {
         "\(run) \(ShellWords.quote(self.step.text)) --digest \(self.shortDigest)"
+    }
+
+    /// The arguments of `selfheal approve`, with a placeholder for each input that has no default.
+    package func approveArguments(in run: RunID) -> String {
+        let required = self.inputs.filter { $0.defaultText == nil }
+        return self.voteArguments(in: run) + required.map { " --input \($0.name)=VALUE" }.joined()
     }
 
     private static func digits(of digest: String) -> Substring {

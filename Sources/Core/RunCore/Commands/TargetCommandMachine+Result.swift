@@ -10,7 +10,7 @@ extension TargetCommandMachine {
     /// Returns this target's result as expressions see it.
     func result(_ step: StepMachine, _ context: RunContext) -> CELValue {
         guard !step.planned.isRequest else {
-            return self.answer
+            return step.planned.addingOutputs(to: self.answer)
         }
         let result = CommandResult(
             outcome: self.outcome,
@@ -18,7 +18,9 @@ extension TargetCommandMachine {
             attempts: self.attempt,
             problem: self.reason
         )
-        return NodeValue.result(ResultTypes.command, target: self.target, .command(result), in: context)
+        return step.planned.addingOutputs(
+            to: NodeValue.result(ResultTypes.command, target: self.target, .command(result), in: context)
+        )
     }
 
     /// The response to a request as expressions see it.

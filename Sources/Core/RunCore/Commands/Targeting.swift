@@ -144,7 +144,8 @@ extension PlanAction {
         case .call(let action): action.arguments.map(\.value)
         case .set(let values): values.map(\.value)
         case .pause(let length): [length]
-        case .request, .approve, .notify, .parallel, .finish: []
+        case .approve(let action): action.inputs?.compactMap(\.valuesFrom) ?? []
+        case .request, .notify, .parallel, .finish: []
         }
     }
 }

@@ -241,16 +241,26 @@ final class ResultFields: CELFieldSource {
     private let who: NodeName?
     let target: CELValue
     let said: Said
+    private let outputs: CELValue?
+
+    init(_ other: ResultFields, outputs: CELValue) {
+        self.type = other.type
+        self.who = other.who
+        self.target = other.target
+        self.said = other.said
+        self.outputs = outputs
+    }
 
     init(_ type: CELRecordType, _ who: NodeName?, _ target: CELValue, _ said: Said) {
         self.type = type
         self.who = who
         self.target = target
         self.said = said
+        self.outputs = nil
     }
 
     var names: [String] {
-        self.type.fields.map(\.name)
+        self.type.fields.map(\.name) + (self.outputs == nil ? [] : [DeclaredFields.outputs])
     }
 
     func value(of field: String) -> CELValue? {
@@ -258,7 +268,7 @@ final class ResultFields: CELFieldSource {
             return self.target
         }
         guard self.type.fields.contains(where: { $0.name.isSame(as: field) }) else {
-            return nil
+            return field == DeclaredFields.outputs ? self.outputs : nil
         }
         return self.known(field) ?? .unknown(.notInResult(field, of: self.who, problem: self.said["problem"]))
     }

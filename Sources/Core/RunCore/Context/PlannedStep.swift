@@ -22,6 +22,8 @@ final class PlannedStep: Hashable, Sendable {
     let batch: Batch
     /// For a `choose`, the description of each branch, in order.
     let choices: [String]
+    /// Whether its record has ``DeclaredFields``.
+    let hasDeclaredFields: Bool
     private let lazyReach = AtomicLazyReference<Reach>()
 
     private final class Reach: Sendable {
@@ -41,6 +43,7 @@ final class PlannedStep: Hashable, Sendable {
         self.isMutating = state.action.effect?.isMutating ?? false
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
+        self.hasDeclaredFields = if case .approve = state.action { true } else { state.outputs != nil }
         if case .choose(let action) = state.action {
             self.choices = action.branches.map(\.reason)
         } else {

@@ -138,6 +138,7 @@ struct RunContext: Hashable, Sendable {
         message: Template,
         _ touches: [ApprovalScope.Touch],
         of reach: ApprovalScope,
+        inputs: [ApprovalInput],
         isInMainRegion: Bool
     ) -> String {
         let binding = self.bindingDigest ?? self.binding.digest
@@ -154,7 +155,8 @@ struct RunContext: Hashable, Sendable {
             variables: variables.sorted { $0.key < $1.key }.map { (name: $0.key, value: $0.value) },
             touches: touches,
             isInMainRegion: isInMainRegion,
-            canUndo: reach.canUndo
+            canUndo: reach.canUndo,
+            inputs: inputs
         )
         switch self.binding.digestVersion {
         case nil: return subject.firstReleaseDigest

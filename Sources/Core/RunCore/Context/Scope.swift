@@ -157,7 +157,7 @@ final class StepFields: CELFieldSource {
                 break
             }
         }
-        return StepRecord(notReached: field, in: self.pinned.binding.plan).value
+        return StepRecord(notReached: field, in: self.pinned.binding).value
     }
 }
 
@@ -175,8 +175,11 @@ final class StepRecord: Hashable, Sendable {
     let branches: [BranchRecord]
     /// Whether it has exactly one result, as a request does.
     let isSingle: Bool
+    /// The ``DeclaredFields``.
+    let declared: [CELRecord.Field]
 
-    init(of name: StepName, _ completion: StepCompletion, isSingle: Bool) {
+    init(of name: StepName, _ completion: StepCompletion, isSingle: Bool, declared: [CELRecord.Field]) {
+        self.declared = declared
         self.name = name
         self.outcome = completion.outcome
         self.runOutcome = completion.runOutcome
@@ -187,10 +190,15 @@ final class StepRecord: Hashable, Sendable {
     }
 
     /// Creates the record of a step that was not reached, which has neither succeeded nor failed.
-    init(notReached name: String, in plan: Plan) {
+    init(notReached name: String, in binding: RunBinding) {
         var branches: [BranchRecord] = []
-        for region in plan.regions {
+        var declared: [CELRecord.Field] = []
+        for region in binding.plan.regions {
             for state in region.states where state.step.text == name {
+                // A called runbook may have a step of the same name.
+                declared += DeclaredFields.fields(of: state, after: nil, in: binding).filter { field in
+                    !declared.contains { $0.name == field.name }
+                }
                 if case .parallel(let action) = state.action {
                     branches += action.branches.map { BranchRecord(name: $0.name, outcome: nil) }
                 }
@@ -203,6 +211,7 @@ final class StepRecord: Hashable, Sendable {
         self.items = []
         self.branches = branches
         self.isSingle = false
+        self.declared = declared
     }
 
     /// Returns a field that all unreached steps share, or `nil` for a field that depends on the verb.
@@ -227,7 +236,7 @@ final class StepRecord: Hashable, Sendable {
         case "result": return self.isSingle ? self.results.first : nil
         case "branches" where !self.branches.isEmpty:
             return .record(CELRecord("branches", fields: self.branches.map { CELRecord.Field($0.name, $0.value) }))
-        default: return nil
+        default: return self.declared.first { $0.name == field }?.value
         }
     }
 
@@ -244,14 +253,14 @@ final class StepRecord: Hashable, Sendable {
 
     var value: CELValue {
         let fields = Self.fieldNames.compactMap { name in self.value(of: name).map { CELRecord.Field(name, $0) } }
-        return .record(CELRecord("step", fields: fields))
+        return .record(CELRecord("step", fields: fields + self.declared))
     }
 
     static func == (left: StepRecord, right: StepRecord) -> Bool {
         left === right
             || left.name == right.name && left.outcome == right.outcome && left.runOutcome == right.runOutcome
                 && left.results == right.results && left.items == right.items && left.branches == right.branches
-                && left.isSingle == right.isSingle
+                && left.isSingle == right.isSingle && left.declared.map(\.value) == right.declared.map(\.value)
     }
 
     func hash(into hasher: inout Hasher) {
@@ -328,6 +337,9 @@ extension Scope {
             }
             if parts.contains(.items) {
                 fingerprint.mix(record.items, live)
+            }
+            if parts.contains(.approval) {
+                fingerprint.mix(record.declared.map(\.value), live)
             }
         }
         for name in self.variables.entries.isEmpty ? [] : live.variables {

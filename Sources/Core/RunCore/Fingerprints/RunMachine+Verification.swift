@@ -61,6 +61,28 @@ extension RunMachine {
         return acts
     }
 
+    /// Returns the `probe` or `wait` step that is waiting for the answer to a probe.
+    package func state(awaiting request: RequestID) -> PlanState? {
+        var found: PlanState?
+        self.eachStep { step in
+            switch step.phase {
+            case .probing(request, _): found = step.planned.state
+            case .watching(let wait) where wait.value.isWaiting(for: request): found = step.planned.state
+            default: break
+            }
+        }
+        return found
+    }
+
+    /// Returns a step that is running.
+    package func state(ofRunning key: StepKey) -> PlanState? {
+        var found: PlanState?
+        self.eachStep { step in
+            found = step.key == key ? step.planned.state : found
+        }
+        return found
+    }
+
     package enum Evidence: Hashable, Sendable {
         case holds
         case fails
@@ -178,6 +200,9 @@ extension StepMachine {
             fingerprint.mix(6)
             for person in gate.grantedBy {
                 fingerprint.mix(person.text)
+            }
+            for text in gate.gate.inputs.flatMap(\.type.values) + gate.agreed.map(\.value.text) {
+                fingerprint.mix(text)
             }
         case .notifying: fingerprint.mix(7)
         case .pausing: fingerprint.mix(8)

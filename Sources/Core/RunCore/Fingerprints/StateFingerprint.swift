@@ -230,6 +230,10 @@ package struct StateFingerprint: Hashable, Sendable {
         guard record.identity == nil || live.readsTargetFacts else {
             return
         }
+        if [DeclaredFields.outputs, DeclaredFields.inputs].contains(record.typeName) {
+            self.mix(record.fields.map(\.value), live)
+            return
+        }
         if let result = record.source as? ResultFields {
             if live.fields.contains("target") {
                 self.mix(result.target, live)

@@ -14,7 +14,8 @@ struct StepParts: OptionSet, Hashable, Sendable {
     static let results = StepParts(rawValue: 4)
     static let items = StepParts(rawValue: 8)
     static let branches = StepParts(rawValue: 16)
-    static let all = StepParts(rawValue: 31)
+    static let approval = StepParts(rawValue: 32)
+    static let all = StepParts(rawValue: 63)
 
     init(rawValue: UInt8) {
         self.rawValue = rawValue
@@ -25,7 +26,8 @@ struct StepParts: OptionSet, Hashable, Sendable {
         switch name {
         case "succeeded": self = .succeeded
         case "outcome": self = .outcome
-        case "results", "result": self = .results
+        case "results", "result", DeclaredFields.outputs: self = .results
+        case DeclaredFields.inputs, DeclaredFields.approvedBy: self = .approval
         case "items": self = .items
         case "branches": self = .branches
         default: self = .all
@@ -109,6 +111,9 @@ struct StateReads: Equatable {
             if parts.contains("json") {
                 // A probe's `json` is derived from its body.
                 self.fields.insert("body")
+            }
+            if parts.contains(DeclaredFields.outputs) {
+                self.fields.formUnion(["stdout", "body"])
             }
             for (part, next) in zip(parts, parts.dropFirst())
             where part == "target" && (ResultTypes.observedFieldNames.contains(next) || next == "observed_at") {

@@ -219,7 +219,9 @@ struct SequenceMachine: Hashable, Sendable {
 
     private func record(_ completion: StepCompletion, of step: PlannedStep, in context: inout RunContext) {
         let last = context.scopes.count - 1
-        let record = StepRecord(of: step.state.step, completion, isSingle: step.isRequest)
+        let declared =
+            step.hasDeclaredFields ? DeclaredFields.fields(of: step.state, after: completion, in: context.binding) : []
+        let record = StepRecord(of: step.state.step, completion, isSingle: step.isRequest, declared: declared)
         context.scopes[last].keep(record, isFirst: self.visits[step.id.index] == 1)
         for entry in completion.values.entries {
             context.scopes[last].variables.set(entry.name, to: entry.value)
@@ -270,6 +272,8 @@ struct StepCompletion: Hashable, Sendable {
     var items: [CELValue] = []
     var branches: [BranchRecord] = []
     var values: NamedValues = [:]
+    /// Set if the step is a gate that was approved.
+    var approval: CopyOnWriteBox<Approval>?
     /// The outcome of the called runbook.
     var runOutcome: RunOutcome?
     /// The destination that `choose` selected, which overrides the state's routes.

@@ -11,10 +11,18 @@ extension StepMachine {
         _ state: PlanState,
         _ context: inout RunContext
     ) -> StepCompletion? {
+        var inputs: [ApprovalInput] = []
+        do throws(InputProblem) {
+            for input in action.inputs ?? [] {
+                inputs.append(try input.resolved(in: context))
+            }
+        } catch {
+            return StepCompletion(.refused, reason: error.message)
+        }
         let reach = self.planned.reach(in: context.plan)
         let touches = reach.touches(context)
         let isWhole = self.state.region == Plan.main
-        let message = context.text(of: action.message) + reach.text(touches, isWhole: isWhole)
+        let message = context.text(of: action.message) + inputs.paragraph + reach.text(touches, isWhole: isWhole)
         let gate = Gate(
             step: self.key,
             title: state.title ?? state.step.text,
@@ -28,8 +36,10 @@ extension StepMachine {
                 message: action.message,
                 touches,
                 of: reach,
+                inputs: inputs,
                 isInMainRegion: isWhole
             ),
+            inputs: inputs,
             touches: touches
         )
         self.phase = .asking(
@@ -44,7 +54,7 @@ extension StepMachine {
     }
 
     enum GateEnd {
-        case granted(by: [PersonName])
+        case granted(Approval)
         case denied(by: PersonName, comment: String)
         case silence
     }
@@ -65,7 +75,7 @@ extension StepMachine {
         case .granted(let people):
             context.note(.voteCounted(self.key, vote, have: people.count, needed: gate.gate.needed))
             context.approve(gate.gate.touches)
-            return self.closeGate(.granted(by: people), &context)
+            return self.closeGate(.granted(Approval(people: people, inputs: gate.agreed)), &context)
         case .denied(let person): return self.closeGate(.denied(by: person, comment: vote.comment), &context)
         case .tooLate: return self.closeGate(.silence, &context)
         }
@@ -74,9 +84,11 @@ extension StepMachine {
     func closeGate(_ end: GateEnd, _ context: inout RunContext) -> StepCompletion? {
         context.ask(for: .closeGate(self.key))
         switch end {
-        case .granted(let people):
-            let names = people.map(\.text).joined(separator: " and ")
-            return StepCompletion(.succeeded, reason: "granted by \(names)")
+        case .granted(let approval):
+            let names = approval.people.map(\.text).joined(separator: " and ")
+            var completion = StepCompletion(.succeeded, reason: "granted by \(names)")
+            completion.approval = CopyOnWriteBox(approval)
+            return completion
         case .denied(let person, let comment):
             let why = comment.isEmpty ? "" : ": \(comment)"
             return StepCompletion(.refused, reason: "denied by \(person)\(why)")

@@ -43,7 +43,9 @@ extension StepMachine {
             return nil
         }
         var completion = StepCompletion(.succeeded)
-        completion.results = action.probe.results(from: reports, for: order.targets, context)
+        completion.results = self.planned.addingOutputs(
+            to: action.probe.results(from: reports, for: order.targets, context)
+        )
         return completion
     }
 

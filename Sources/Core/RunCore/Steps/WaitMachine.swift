@@ -90,6 +90,10 @@ struct WaitMachine: Hashable, Sendable {
         }
     }
 
+    func isWaiting(for request: RequestID) -> Bool {
+        self.phase == .looking(request)
+    }
+
     var wakeAt: Instant? {
         guard case .resting(let moment) = self.phase else {
             return nil
@@ -102,7 +106,9 @@ struct WaitMachine: Hashable, Sendable {
         _ step: StepMachine,
         _ context: inout RunContext
     ) -> StepCompletion? {
-        let results = action.probe.results(from: self.reports, for: self.order.targets, context)
+        let results = step.planned.addingOutputs(
+            to: action.probe.results(from: self.reports, for: self.order.targets, context)
+        )
         let verdict = action.verdict(on: results, context)
         switch verdict {
         case .holds: self.streak += 1
@@ -136,7 +142,9 @@ struct WaitMachine: Hashable, Sendable {
 
     private func giveUp(_ action: WaitAction, _ step: StepMachine, _ context: RunContext) -> StepCompletion {
         let timeout = step.timeout ?? action.timeout
-        let results = action.probe.results(from: self.reports, for: self.order.targets, context)
+        let results = step.planned.addingOutputs(
+            to: action.probe.results(from: self.reports, for: self.order.targets, context)
+        )
         var evidence: String?
         if self.streak == 0 {
             evidence =

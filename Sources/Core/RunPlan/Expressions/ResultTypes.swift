@@ -55,6 +55,9 @@ package enum ResultTypes {
         ]
     )
 
+    /// The record of a gate, to which the compiler adds its `inputs`.
+    package static let gateStep = Self.step(results: .dyn, items: .dyn).adding("approved_by", .list(.string))
+
     /// The record of one loop iteration.
     package static let item = Self.record("item", [("value", .dyn), ("outcome", .string), ("succeeded", .bool)])
 
@@ -101,5 +104,12 @@ package enum ResultTypes {
 
     static func result(_ name: String, _ fields: [(String, CELType)]) -> CELRecordType {
         self.record(name, [("target", .record(self.node))] + fields)
+    }
+}
+
+extension CELRecordType {
+    /// Returns the type with one more field.
+    package func adding(_ name: String, _ type: CELType) -> CELRecordType {
+        CELRecordType(self.name, fields: self.fields + [Field(name, type)])
     }
 }

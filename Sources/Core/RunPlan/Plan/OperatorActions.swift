@@ -17,6 +17,7 @@ package struct ApproveAction: Hashable, Sendable, Codable {
     package var onTimeout: Silence
     /// The channels that are notified when the gate opens.
     package var channels: [String]
+    package var inputs: [ApprovalInput]?
 
     package init(
         message: Template,
@@ -41,6 +42,7 @@ package struct ApproveAction: Hashable, Sendable, Codable {
         case timeout = "timeout"
         case onTimeout = "onTimeout"
         case channels = "channels"
+        case inputs = "inputs"
     }
 }
 

@@ -28,6 +28,7 @@ package struct PlanState: Hashable, Sendable, Codable {
     /// A backward jump needs more than one.
     package var maxVisits = 1
     package var routes: Routes
+    package var outputs: [StepOutput]?
 
     package init(step: StepName, place: Place, action: PlanAction, routes: Routes) {
         self.step = step
@@ -50,6 +51,7 @@ package struct PlanState: Hashable, Sendable, Codable {
         case undo = "undo"
         case maxVisits = "maxVisits"
         case routes = "routes"
+        case outputs = "outputs"
     }
 }
 

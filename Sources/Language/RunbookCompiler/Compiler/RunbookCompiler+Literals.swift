@@ -142,6 +142,13 @@ private struct WordComparisons {
             let values = all.first { $0.name.value == selection.field && $0.kind?.value == .choice }?.values
             return values.flatMap { values in values.contains { $0.value == text } ? nil : values.map(\.value) }
         }
+        if case .select(let group) = selection.operand.kind, ["outputs", "inputs"].contains(group.field),
+            case .select(let step) = group.operand.kind, case .global("steps") = step.operand.kind
+        {
+            let declared = self.steps.step(named: step.field)?.declaredValues.first { $0.name.value == selection.field }
+            let values = declared?.values.map(\.value) ?? []
+            return values.isEmpty || values.contains(text) ? nil : values
+        }
         guard let records = ResultTypes.words[selection.field], !records.values.allSatisfy({ $0.contains(text) }),
             case .record(let record) = self.type(of: selection.operand), let known = records[record.name]
         else {

@@ -125,6 +125,7 @@ extension RunbookCompiler {
         if case .forEach(let loop) = step.verb {
             state.pause = loop.computedPause.flatMap { self.expression($0, expecting: .duration, in: scope.types) }
         }
+        state.outputs = self.outputs(of: step)
         state.undo = self.undo(of: step, scope)
         state.retry = step.retry.flatMap { self.retry($0, of: step) }
         self.checkKeys(step)

@@ -42,7 +42,7 @@ extension RunbookCompiler {
 
     private mutating func wait(_ syntax: WaitSyntax, _ step: StepSyntax, _ scope: RegionScope) -> PlanAction? {
         let targets = syntax.targets.flatMap { self.targets($0, scope) }
-        let types = scope.types.with(.result(syntax.probe.result))
+        let types = scope.types.with(.result(syntax.probe.result.adding(step.outputs)))
         let until = syntax.until.flatMap { self.expression($0, expecting: .bool, in: types) }
         if step.timeout == nil, step.computedTimeout == nil, !step.isTimeoutMisspelt {
             self.report(.missingTimeout(of: "wait", at: step.verbSpan))
@@ -283,73 +283,6 @@ extension RunbookCompiler {
             return nil
         }
         return Verify(probe: probe, expect: expect, every: syntax.every?.value ?? .seconds(1))
-    }
-
-    // MARK: Approvals and notifications
-
-    private mutating func approve(_ syntax: ApproveSyntax, _ scope: RegionScope) -> PlanAction? {
-        let message = syntax.message.flatMap { self.template($0, in: scope.types) }
-        let from = syntax.from.compactMap { text -> Approver? in
-            guard let approver = Approver(text: text.value) else {
-                self.report(.badApprover(text.value, at: text.span))
-                return nil
-            }
-            return approver
-        }
-        let needed = syntax.needed?.value ?? 1
-        let hasRole = from.contains { if case .role = $0 { true } else { false } }
-        let people = Set(from)
-        if !hasRole, people.count < needed, from.count == syntax.from.count, let given = syntax.fromSpan {
-            self.report(.tooFewApprovers(needed, have: people.count, at: syntax.needed?.span ?? given))
-        }
-        if syntax.timeout == nil, !syntax.isTimeoutMisspelt {
-            self.report(.missingTimeout(of: "approve", at: syntax.span))
-        }
-        if let list = syntax.emptyChannels {
-            self.report(.emptyChannelList("approve", at: list))
-        }
-        guard let onTimeout = self.silence(syntax), let message else {
-            return nil
-        }
-        return .approve(
-            ApproveAction(
-                message: message,
-                from: from,
-                needed: needed,
-                timeout: syntax.timeout?.value ?? .minutes(15),
-                onTimeout: onTimeout,
-                channels: syntax.channels.map(\.value)
-            )
-        )
-    }
-
-    private mutating func silence(_ syntax: ApproveSyntax) -> ApproveAction.Silence? {
-        guard let word = syntax.onTimeout else {
-            self.report(.missingSilence(at: syntax.span))
-            return nil
-        }
-        guard let silence = ApproveAction.Silence(rawValue: word.value) else {
-            let words = ApproveAction.Silence.allCases.map(\.rawValue)
-            self.report(.unknownWord(word.value, for: "on_timeout", at: word.span, known: words))
-            return nil
-        }
-        return silence
-    }
-
-    private mutating func notify(_ syntax: NotifySyntax, _ scope: RegionScope) -> PlanAction? {
-        if let list = syntax.emptyChannels {
-            self.report(.emptyChannelList("notify", at: list))
-        }
-        guard let message = syntax.message.flatMap({ self.template($0, in: scope.types) }) else {
-            return nil
-        }
-        return .notify(
-            NotifyAction(
-                channels: syntax.channels.map(\.value),
-                severity: syntax.severity?.value ?? .info,
-                message: message
-            )
-        )
     }
 
     // MARK: Flow

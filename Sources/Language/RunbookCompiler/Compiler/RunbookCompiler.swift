@@ -214,7 +214,7 @@ package struct RunbookCompiler {
         if let text = syntax.defaultValue {
             value = ParameterText.fact(text.value, of: kind)
             if value == nil, kind != .choice(values: []) {
-                self.report(.badDefault(syntax.name.value, kind, at: text.span))
+                self.report(.badDefault(syntax.name.value, expected: kind.example, at: text.span))
             }
         }
         return PlanParameter(

@@ -32,7 +32,7 @@ package struct NameScopes {
     mutating func record(_ step: StepSyntax, _ scope: TypeScope) {
         var result: ProbeResult?
         if case .wait(let wait) = step.verb {
-            result = wait.probe.result
+            result = wait.probe.result.adding(step.outputs)
         }
         self.steps[step.name.value] = Step(
             scope: scope,

@@ -342,12 +342,18 @@ enum ExtraNames: Hashable {
 /// The result type of a probe on one target.
 struct ProbeResult: Hashable {
     let descriptor: ProbeDescriptor?
+    /// The record type of the step's outputs.
+    var outputs: CELType?
 
     /// The probe itself is wrong and has been reported.
     static let anything = Self(descriptor: nil)
 
     var type: CELType {
-        self.descriptor.map { .record($0.resultType) } ?? .dyn
+        self.descriptor.map { .record($0.resultType.adding(outputs: self.outputs)) } ?? .dyn
+    }
+
+    func adding(_ outputs: [DeclaredValueSyntax]) -> Self {
+        Self(descriptor: self.descriptor, outputs: outputs.recordType(named: "outputs"))
     }
 
     /// The record type of a step with this probe, shared by all such steps.
@@ -374,19 +380,42 @@ extension StepSyntax {
 
     /// The type of `steps.ID`.
     var recordType: CELRecordType {
+        guard let outputs = self.outputs.recordType(named: "outputs") else {
+            return self.recordTypeOfVerb
+        }
+        let result: CELType =
+            switch self.verb {
+            case .run: .record(ResultTypes.command.adding(outputs: outputs))
+            case .request: .record(ResultTypes.request.adding(outputs: outputs))
+            default: self.probe.result.adding(self.outputs).type
+            }
+        let type = ResultTypes.step(results: result, items: .dyn).adding(outputs: outputs)
+        return if case .request = self.verb { type.adding("result", result) } else { type }
+    }
+
+    private var recordTypeOfVerb: CELRecordType {
         switch self.verb {
         case .probe(let probe): probe.probe.result.stepType
         case .wait(let wait): wait.probe.result.stepType
         case .run: Self.runType
         case .request: ResultTypes.requestStep
+        case .approve(let gate):
+            gate.inputs.recordType(named: "inputs").map { ResultTypes.gateStep.adding("inputs", $0) }
+                ?? ResultTypes.gateStep
         case .forEach: Self.loopType
         case .parallel(let parallel): ResultTypes.step(branches: parallel.branches.map(\.name.value))
-        case .approve, .notify, .choose, .call, .set, .pause, .finish, .invalid: ProbeResult.anything.stepType
+        case .notify, .choose, .call, .set, .pause, .finish, .invalid: ProbeResult.anything.stepType
         }
     }
 
     private static let runType = ResultTypes.step(results: .record(ResultTypes.command), items: .dyn)
     private static let loopType = ResultTypes.step(results: .dyn, items: .record(ResultTypes.item))
+}
+
+extension CELRecordType {
+    fileprivate func adding(outputs: CELType?) -> CELRecordType {
+        outputs.map { self.adding("outputs", $0) } ?? self
+    }
 }
 
 extension ProbeKindSyntax? {

@@ -54,6 +54,11 @@ extension KeyTable {
     private static let flowKeys: [Key] = [
         Key("steps", .steps, "The body of 'for_each'. Outside the loop, 'steps.ID.items' is the list of iterations."),
         Key(
+            "outputs",
+            .map(.table(.output), keys: .runbookIdentifier),
+            "Typed values in the command's output or the response. Expressions read them as 'steps.ID.outputs.NAME'."
+        ),
+        Key(
             "undo",
             .table(.undo),
             "The action that reverses this step if the runbook fails and undoes. In it, 'undone' lists the affected nodes, latest first."

@@ -148,6 +148,11 @@ extension KeyTable {
                 "The step's outcome if the timeout expires."
             ),
             Key("channels", ValueType.texts.with(["minItems": 1]), "The channels that receive the question."),
+            Key(
+                "inputs",
+                .map(.table(.input), keys: .runbookIdentifier),
+                "Values that the approvers choose. Expressions read them as 'steps.ID.inputs.NAME'."
+            ),
         ]
     )
 

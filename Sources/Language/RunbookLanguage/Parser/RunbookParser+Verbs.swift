@@ -220,6 +220,7 @@ extension RunbookParser {
             onTimeout: reader.text("on_timeout"),
             channels: reader.texts("channels") ?? [],
             emptyChannels: self.emptyList("channels", &reader),
+            inputs: self.inputs(&reader),
             span: reader.span,
             isTimeoutMisspelt: reader.hasMisspelling(of: ["timeout"])
         )

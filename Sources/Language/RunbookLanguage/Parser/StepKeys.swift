@@ -10,10 +10,10 @@ package enum StepKeys {
         switch verb {
         case "run", "request": ["steps"]
         case "probe", "wait": ["steps", "require", "retry", "verify", "undo"]
-        case "call": ["steps", "require", "retry", "verify", "timeout"]
-        case "for_each": ["require", "retry", "verify", "timeout", "undo"]
-        case "choose", "finish": ["steps", "require", "retry", "verify", "timeout", "undo", "next"]
-        default: ["steps", "require", "retry", "verify", "timeout", "undo"]
+        case "call": ["steps", "require", "retry", "verify", "timeout", "outputs"]
+        case "for_each": ["require", "retry", "verify", "timeout", "undo", "outputs"]
+        case "choose", "finish": ["steps", "require", "retry", "verify", "timeout", "undo", "next", "outputs"]
+        default: ["steps", "require", "retry", "verify", "timeout", "undo", "outputs"]
         }
     }
 }

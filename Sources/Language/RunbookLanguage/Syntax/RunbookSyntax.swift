@@ -238,6 +238,7 @@ package final class StepSyntax: Sendable {
     /// The undo, as a list of zero or one steps.
     package let undo: [StepSyntax]
     package let undoKey: SourceSpan?
+    package let outputs: [DeclaredValueSyntax]
     /// The values of unknown keys, which may have been meant as jump targets.
     package let unknownKeyValues: [String]
     package let verb: VerbSyntax
@@ -263,6 +264,7 @@ package final class StepSyntax: Sendable {
         self.routes = own.routes
         self.undo = own.undo
         self.undoKey = own.undoKey
+        self.outputs = own.outputs
         self.unknownKeyValues = own.unknownKeyValues
     }
 
@@ -288,6 +290,7 @@ package final class StepSyntax: Sendable {
         var routes: [RouteSyntax] = []
         var undo: [StepSyntax] = []
         var undoKey: SourceSpan?
+        var outputs: [DeclaredValueSyntax] = []
         var unknownKeyValues: [String] = []
     }
 }

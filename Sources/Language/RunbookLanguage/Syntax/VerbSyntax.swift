@@ -118,6 +118,7 @@ package struct ApproveSyntax: Sendable {
     package var channels: [Spanned<String>]
     /// The position of `channels`, if it is an empty list.
     package var emptyChannels: SourceSpan?
+    package var inputs: [DeclaredValueSyntax]
     package var span: SourceSpan
     /// Whether a key is a misspelling of `timeout`, which has been reported.
     package var isTimeoutMisspelt = false

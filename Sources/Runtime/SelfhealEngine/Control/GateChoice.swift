@@ -10,17 +10,17 @@ struct GateChoice {
     let step: String?
     let digest: String?
 
-    func gate(in machine: RunMachine, of run: RunID) throws(ControlFailure) -> Gate {
-        let gates = machine.openGates.map(\.gate)
-        let names = gates.map { "'\($0.step)'" }.joined(separator: ", ")
+    func gate(in machine: RunMachine, of run: RunID) throws(ControlFailure) -> ApprovalGate {
+        let gates = machine.openGates
+        let names = gates.map { "'\($0.gate.step)'" }.joined(separator: ", ")
         let problem: String
         if let step = self.step {
-            if let gate = gates.first(where: { $0.step.text == step }) {
+            if let gate = gates.first(where: { $0.gate.step.text == step }) {
                 return gate
             }
             let hint = gates.isEmpty ? "no approval is pending" : "approval is pending at \(names)"
             problem = "is not waiting for approval at '\(step)': \(hint)"
-        } else if let gate = gates.first(where: { gates.count == 1 || self.digest.map($0.hasDigest) == true }) {
+        } else if let gate = gates.first(where: { gates.count == 1 || self.digest.map($0.gate.hasDigest) == true }) {
             return gate
         } else {
             problem =

@@ -51,11 +51,12 @@ package struct OperatorService: Sendable {
             if !self.allowsSpeakingForOthers {
                 try principal.requireOperator()
             }
-            let gate = try GateChoice(step: step, digest: nil).gate(in: try await run.machine(), of: run.id)
-            return .question(run: run.id, step: gate.step, message: gate.message, digest: gate.digest)
-        case .vote(_, let step, let decision, let digest, let comment, let other):
+            return try GateChoice(step: step, digest: nil).gate(in: try await run.machine(), of: run.id).question(
+                in: run.id
+            )
+        case .vote(_, let step, let decision, let digest, let comment, let other, let inputs):
             let (name, roles) = try self.voter(principal, speakingFor: other)
-            let cast = Cast(name: name, roles: roles, decision: decision, comment: comment)
+            let cast = Cast(name: name, roles: roles, decision: decision, comment: comment, inputs: inputs)
             return try await self.vote(cast, at: GateChoice(step: step, digest: digest), of: run)
         case .cancel(_, let because):
             try principal.requireOperator()
@@ -98,11 +99,13 @@ package struct OperatorService: Sendable {
         let roles: [String]
         let decision: OperatorRequest.VoteDecision
         let comment: String
+        let inputs: [String: String]
     }
 
     private func vote(_ cast: Cast, at choice: GateChoice, of run: any ReachableRun) async throws -> ControlResult {
         let machine = try await run.machine()
-        let gate = try choice.gate(in: machine, of: run.id)
+        let open = try choice.gate(in: machine, of: run.id)
+        let gate = open.gate
         // Not journaled: in a journal, a vote that matches no gate is an error.
         guard choice.digest.map(gate.hasDigest) ?? true else {
             throw ControlFailure(
@@ -117,7 +120,8 @@ package struct OperatorService: Sendable {
             roles: cast.roles,
             decision: cast.decision == .granted ? .granted : .denied,
             digest: gate.digest,
-            comment: cast.comment
+            comment: cast.comment,
+            inputs: cast.decision == .granted ? try open.inputs(from: cast.inputs) : [:]
         )
         let forecast = try Self.notes(of: machine) { .voted(step, vote, at: $0) }
         if machine.awaitsStartApproval, forecast.contains(where: { $0.lets(step) }),

@@ -183,8 +183,12 @@ package struct DryRun {
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
             self.output("would request \(gate.needed.counted("approval")) from \(who):\n\(gate.message)")
+            if let input = gate.inputs.first(where: { $0.defaultText == nil }) {
+                walk.end = "stopped at '\(gate.step)': the approvers choose '\(input.name)', which has no default"
+                return nil
+            }
             walk.gates.append(gate.step.text)
-            self.output("assuming that it is approved:")
+            self.output("assuming that it is approved\(gate.inputs.isEmpty ? "" : " with the default inputs"):")
             return self.approvals(of: gate, at: clock.now)
         case .finish(let outcome, let reason):
             walk.end = "the run would end as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"

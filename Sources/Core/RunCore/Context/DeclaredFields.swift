@@ -1,0 +1,55 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// The fields of a step's record that only some steps have.
+enum DeclaredFields {
+    static let outputs = "outputs"
+    static let inputs = "inputs"
+    static let approvedBy = "approved_by"
+
+    /// Returns the fields of a step; `completion` is `nil` if the step was not reached.
+    static func fields(
+        of state: PlanState,
+        after completion: StepCompletion?,
+        in binding: RunBinding
+    ) -> [CELRecord.Field] {
+        if state.outputs != nil {
+            return [.init(self.outputs, self.outputs(of: state.step, completion))]
+        }
+        // The digests of the first release cover the text of whole records, so its runs get no new field.
+        guard case .approve(let action) = state.action, binding.digestVersion != nil else {
+            return []
+        }
+        let approval = completion?.approval?.value
+        let people = CELRecord.Field(self.approvedBy, .list((approval?.people ?? []).map { .string($0.text) }))
+        guard action.inputs != nil else {
+            return [people]
+        }
+        let values = approval.map {
+            CELValue.record(CELRecord(self.inputs, fields: $0.inputs.map { .init($0.name, $0.value.value) }))
+        }
+        return [people, .init(self.inputs, values ?? .unknown(CELUnknown("'\(state.step)' was not approved")))]
+    }
+
+    private static func outputs(of step: StepName, _ completion: StepCompletion?) -> CELValue {
+        let results = completion?.results ?? []
+        guard results.count < 2 else {
+            let advice = "read them from its results, as in steps.\(step).results.map(r, r.outputs)"
+            return .unknown(CELUnknown("'\(step)' has outputs of \(results.count) targets; \(advice)"))
+        }
+        guard case .record(let result)? = results.first, let outputs = result[self.outputs] else {
+            return .unknown(.noResults(of: step, outcome: completion?.outcome))
+        }
+        return outputs
+    }
+}
+
+/// The approvers of a gate and the values that they agreed on.
+struct Approval: Hashable, Sendable {
+    let people: [PersonName]
+    let inputs: [InputValue]
+}

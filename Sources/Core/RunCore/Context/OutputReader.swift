@@ -1,0 +1,93 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// Reads a step's declared outputs from a JSON document, or from `name=value` lines.
+///
+/// An output that is missing or has another type is unknown, with the reason.
+struct OutputReader {
+    /// The number of characters of a wrong value that a reason quotes.
+    private static let quoteLimit = 60
+
+    private let step: StepName
+    private let text: CELValue
+    private let document: JSON?
+
+    init(_ result: CELRecord, of step: StepName) {
+        self.step = step
+        if case .bool(true)? = result["output_cut"] {
+            self.text = .unknown(CELUnknown("the output of '\(step)' is too long to be kept whole"))
+        } else {
+            self.text = result["stdout"] ?? result["body"] ?? .unknown(CELUnknown("'\(step)' has no output"))
+        }
+        self.document = if case .string(let text) = self.text { try? JSON(parsing: text) } else { nil }
+    }
+
+    func record(of outputs: [StepOutput]) -> CELValue {
+        .record(CELRecord(DeclaredFields.outputs, fields: outputs.map { .init($0.name, self.value(of: $0)) }))
+    }
+
+    private func value(of output: StepOutput) -> CELValue {
+        guard case .string(let text) = self.text else {
+            return self.text
+        }
+        let found = self.document.map { Self.text(at: output.source, in: $0) } ?? Self.line(output.source, in: text)
+        guard let found else {
+            let place =
+                self.document == nil ? "is not JSON and has no line '\(output.source)=…'" : "has no '\(output.source)'"
+            return .unknown(CELUnknown("the output of '\(self.step)' \(place)"))
+        }
+        guard let fact = output.type.fact(found) else {
+            let shown = String(found.prefix(Self.quoteLimit)).printable
+            return .unknown(
+                CELUnknown(
+                    "the output '\(output.name)' of '\(self.step)' is '\(shown)', not \(output.type.expectation)"
+                )
+            )
+        }
+        return fact.value
+    }
+
+    /// Looks for the whole path as one key first, because keys may contain dots.
+    private static func text(at path: String, in document: JSON) -> String? {
+        let found =
+            document[path]
+            ?? path.split(separator: ".").reduce(Optional(document)) { json, key in
+                json?[String(key)] ?? Int(key).flatMap { json?[$0] }
+            }
+        return found.flatMap { $0.isNull ? nil : $0.stringValue ?? $0.text }
+    }
+
+    /// Returns the value of the last line for a key, without surrounding blanks.
+    private static func line(_ key: String, in text: String) -> String? {
+        guard let line = text.split(whereSeparator: \.isNewline).last(where: { $0.hasPrefix("\(key)=") }) else {
+            return nil
+        }
+        var value = line.dropFirst(key.count + 1).drop(while: \.isWhitespace)
+        while value.last?.isWhitespace == true {
+            value.removeLast()
+        }
+        return String(value)
+    }
+}
+
+extension PlannedStep {
+    /// Adds the step's declared outputs to one target's result.
+    func addingOutputs(to result: CELValue) -> CELValue {
+        guard let outputs = self.state.outputs, case .record(let record) = result else {
+            return result
+        }
+        let value = OutputReader(record, of: self.state.step).record(of: outputs)
+        guard let source = record.source as? ResultFields else {
+            return .record(CELRecord(record.typeName, fields: record.fields + [.init(DeclaredFields.outputs, value)]))
+        }
+        return .record(CELRecord(record.typeName, source: ResultFields(source, outputs: value)))
+    }
+
+    func addingOutputs(to results: [CELValue]) -> [CELValue] {
+        self.state.outputs == nil ? results : results.map { self.addingOutputs(to: $0) }
+    }
+}
