@@ -21,8 +21,8 @@ struct Oracle: Sendable {
     /// ones, followed by those for the declared outputs of each step.
     let texts: [String]
     let declared: DeclaredCandidates
-    /// The number of texts that are tried for every step.
-    private let commonTexts: Int
+    /// The first of ``texts``, which are tried for every step.
+    let commonTexts: [String]
     /// The indices of the texts for each list of declared outputs.
     private let outputTexts: [[StepOutput]: Range<Int>]
 
@@ -45,7 +45,7 @@ struct Oracle: Sendable {
         self.readings = OracleReadings(boundaryValues)
         self.declared = DeclaredCandidates(boundaryValues, nodes: binding.inventory.nodes)
         var texts = Self.texts(boundaryValues.comparisons(of: Self.textFields), prints)
-        self.commonTexts = texts.count
+        self.commonTexts = texts
         var outputTexts: [[StepOutput]: Range<Int>] = [:]
         for outputs in binding.plan.states.compactMap(\.state.outputs) where outputTexts[outputs] == nil {
             let first = texts.count
@@ -59,7 +59,7 @@ struct Oracle: Sendable {
     /// Returns the indices of the texts to try for a step, of which the first is the empty text.
     func textIndices(for state: @autoclosure () -> PlanState?) -> [Int] {
         let own = self.outputTexts.isEmpty ? nil : state()?.outputs.flatMap { self.outputTexts[$0] }
-        return Array(0..<self.commonTexts) + (own ?? 0..<0)
+        return Array(self.commonTexts.indices) + (own ?? 0..<0)
     }
 
     /// Returns the inputs that the next approver of a gate may give.

@@ -143,6 +143,7 @@ struct TerminalApprovals {
                 do throws(InputProblem) {
                     values[input.name] = try input.value(of: text).value.text
                 } catch {
+                    Terminal.endPrompt()
                     Terminal.printMessage(error.message)
                 }
             }
