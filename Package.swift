@@ -161,8 +161,8 @@ let package = Package(
         module(
             "Runtime/ProjectFiles",
             [
-                "CLinux", "CPages", "Doctor", "InventoryImport", "Monitoring", "RunCore", "RunPlan", "RunSimulator",
-                "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
+                "CELExpressions", "CLinux", "CPages", "Doctor", "InventoryImport", "Monitoring", "RunCore", "RunPlan",
+                "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
                 "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),

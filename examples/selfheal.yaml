@@ -128,7 +128,7 @@ services:
     status: [systemctl, status, kafka.service]
   mirror_maker: { systemctl: kafka-mirror-maker@prod.service }
 
-# Site-wide values for the settings of runbooks, and the names of other clusters.
+# Site-wide values for the settings of runbooks, and further clusters, which take the keys of 'cluster'.
 # settings: { kafka_bin: /usr/lib/kafka/bin }
 # clusters: { mirror: { id: Zk2hBTQ8aR7xEw0L5c3Aq1, datacenter: us-west-2 } }
 

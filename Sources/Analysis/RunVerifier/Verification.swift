@@ -4,6 +4,7 @@
 import CELExpressions
 package import RunCore
 package import RunPlan
+import RunSimulator
 import RunVocabulary
 
 /// The verification of one runbook on one inventory under a set of assumptions.
@@ -41,6 +42,12 @@ package struct Verification: Sendable {
                     + "\(AbstractCluster.capacity)",
                 help:
                     "use smaller selections, such as '--nodes brokers=3'; most errors already show with three nodes"
+            )
+        }
+        if let problem = inventory.clusterModelProblem {
+            throw Refusal(
+                message: problem,
+                help: "verify without '--config', or move each cluster's steps into a runbook that is verified alone"
             )
         }
         let actual = RunBinding(

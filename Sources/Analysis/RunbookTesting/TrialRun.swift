@@ -30,6 +30,9 @@ package enum TrialRun {
     /// Returns the reason that a runbook without tests may not start automatically, or `nil`.
     package static func objection(to plan: Plan, in inventory: Inventory) -> String? {
         let clusterState = self.clusterState(like: inventory, for: plan)
+        if inventory.members != nil, let problem = clusterState.cluster.inventory.clusterModelProblem {
+            return "it has no tests, and \(problem)"
+        }
         for isBroken in [false, true] {
             // A runbook must be harmless by itself, and not only because a guard rail stops it.
             var scenario = clusterState.withoutGuardRails
@@ -69,12 +72,19 @@ package enum TrialRun {
         scenario.cluster.roles = inventory.roles ?? []
         let named = Set(plan.selections.flatMap { $0.nodes ?? [] })
         var counts: [[String]: Int] = [:]
-        for node in inventory.nodes {
-            counts[node.roles, default: 0] += 1
-            guard named.contains(node.name) || counts[node.roles, default: 0] <= self.nodesPerRole else {
+        let foreign = plan.allSelections.filter { $0.cluster != nil }
+        for var node in inventory.nodes {
+            let cluster = node.cluster == inventory.home ? nil : inventory.name(ofCluster: node.cluster)
+            let kind = node.roles + [cluster ?? ""]
+            counts[kind, default: 0] += 1
+            guard named.contains(node.name) || counts[kind, default: 0] <= self.nodesPerRole,
+                cluster == nil || foreign.contains(where: { $0.role.map(node.roles.contains) ?? true })
+            else {
                 continue
             }
+            node.datacenter = node.datacenter.isEmpty ? cluster ?? "" : node.datacenter
             var attributes = Scenario.NodeAttributes()
+            attributes.cluster = cluster
             attributes.labels = node.labels
             attributes.ports = node.ports
             attributes.isMonitored = !node.allMonitors.isEmpty

@@ -10,7 +10,12 @@ package import RunbookYAML
 
 /// The contents of `selfheal.yaml`: the cluster, the people, the channels and the store.
 package struct SelfhealConfiguration: Hashable, Settings {
+    /// The selected cluster, which is the default one unless ``selecting(_:)`` chose another.
     package var inventory = Inventory(clusterName: "", clusterID: "", nodes: [], services: [])
+    /// The other clusters that have nodes.
+    var unselected: [Inventory] = []
+    /// The load rule of each cluster by name, if there are several clusters.
+    var loadRules: [String: LoadRule] = [:]
     /// The people in file order, with unique names and unix users.
     package var people: [Person] = []
     /// The channels in file order, with unique names.
@@ -207,11 +212,11 @@ extension SelfhealConfiguration {
     static let keys = KeyTable(
         "configuration",
         [clusterKeys, engineKeys, layerKeys, compatibilityKeys].flatMap { $0 },
-        rules: [.atLeastOne(["cluster", "include"])]
+        rules: [.atLeastOne(["cluster", "clusters", "include"])]
     )
 
     private static let clusterKeys: [Key] = [
-        Key("cluster", .table(.cluster), "The cluster and its nodes."),
+        Key("cluster", .table(.cluster), "The default cluster and its nodes."),
         Key("ssh", .table(.ssh), "The default SSH settings of nodes."),
         Key("services", .services, "The commands behind a runbook's 'service', by service name."),
         Key("roles", .map(.table(.roleTraits)), "The traits of roles that are not built in, by role name."),
@@ -225,7 +230,7 @@ extension SelfhealConfiguration {
         Key(
             "clusters",
             .map(.table(.otherCluster), keys: .identifier),
-            "Other clusters, such as a mirror. Expressions read them as 'clusters.NAME'."
+            "Further clusters, by name. An entry without nodes is only a label. Expressions read them as 'clusters.NAME'."
         ),
         Key(
             "settings",

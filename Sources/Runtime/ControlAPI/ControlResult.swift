@@ -13,7 +13,9 @@ package enum ControlResult: Hashable, Sendable {
     case cancelling(RunID, commands: [String])
     case settled(step: StepKey, happened: Bool)
     case frozen
-    case unfrozen(previousState: String)
+    case frozenCluster(String)
+    /// `remaining` describes the freezes that still apply.
+    case unfrozen(previousState: String, remaining: [String] = [])
     case explanation(String)
 
     /// The result as a message for the operator.
@@ -30,7 +32,10 @@ package enum ControlResult: Hashable, Sendable {
         case .settled(let step, let happened):
             "'\(step)' is settled: the command \(happened ? "happened" : "did not happen")"
         case .frozen: "frozen: triggers and commands that change anything are blocked until 'selfheal unfreeze'"
-        case .unfrozen(let previousState): "freeze lifted; it was \(previousState)"
+        case .frozenCluster(let name):
+            "frozen: triggers and commands that change cluster \(name) are blocked until 'selfheal unfreeze --cluster \(name)'"
+        case .unfrozen(let previousState, let remaining):
+            "freeze lifted; it was \(previousState)\(remaining.map { "; still \($0)" }.joined())"
         case .explanation(let text): text
         }
     }

@@ -3,10 +3,14 @@
 
 /// A request about the engine as a whole.
 package enum DaemonRequest: Hashable, Sendable, Codable {
-    case freeze(because: String)
+    /// Freezes the cluster with this name or key, or all clusters for `nil`.
+    case freeze(because: String, cluster: String? = nil)
+    /// Lifts the freeze of all clusters.
     case unfreeze
+    /// Lifts the freeze of one cluster.
+    case unfreezeCluster(String)
     /// Asks why a runbook did or did not start; `nil` asks about every watched runbook.
-    case why(runbook: String?)
+    case why(runbook: String?, cluster: String? = nil)
 }
 
 /// A request to read the running engine's log.

@@ -16,6 +16,8 @@ package struct ManualRunOrder: Hashable, Sendable, Codable {
     package var source: String
     /// Whether to start even if another run of the runbook is active or has left something in doubt.
     package var isAnyway: Bool
+    /// The name of the run's own cluster, or `nil` for the default one.
+    package var cluster: String?
 
     package init(
         plan: Plan,
@@ -36,7 +38,7 @@ package struct ManualRunOrder: Hashable, Sendable, Codable {
 package enum RunProgress: Hashable, Sendable, Codable {
     /// The run was persisted and is starting.
     ///
-    /// `freeze` describes any active freeze.
+    /// `freeze` describes any active freeze and how to lift it.
     case began(RunBinding, freeze: String?)
     /// A journal event.
     ///

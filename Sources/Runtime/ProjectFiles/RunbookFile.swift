@@ -78,7 +78,7 @@ package struct RunbookFile {
                 configurationSummary: "a scenario, "
             )
         }
-        let isConfiguration = ["cluster", "include", "environments"].contains { root[$0] != nil }
+        let isConfiguration = ["cluster", "clusters", "include", "environments"].contains { root[$0] != nil }
         guard isConfiguration, root["steps"] == nil else {
             return self.compile(asRunbook)
         }
@@ -140,7 +140,7 @@ package struct RunbookFile {
     }
 
     private static func summary(_ loaded: LoadedConfiguration) -> String {
-        let nodes = loaded.configuration.map { ", \($0.inventory.nodes.count.counted("node"))" } ?? ""
+        let nodes = loaded.configuration.map { ", \($0.spanningInventory.nodes.count.counted("node"))" } ?? ""
         let environment = loaded.environment.map { " for the environment '\($0)'" } ?? ""
         let names = loaded.incomplete.map { "\($0.name) (\($0.missing.joined(separator: ", ")))" }
             .joined(separator: ", ")

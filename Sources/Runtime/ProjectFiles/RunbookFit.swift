@@ -45,7 +45,7 @@ package enum RunbookFit {
             run: Self.noRun,
             plan: plan,
             parameters: Dictionary(defaults) { first, _ in first },
-            inventory: configuration.inventory,
+            inventory: configuration.inventory(for: plan),
             requestedBy: requester,
             requesterMayApprove: configuration.requesterMayApprove
         )
@@ -64,7 +64,7 @@ package enum RunbookFit {
             people: configuration.people,
             channels: configuration.channels.map(\.name) + incomplete.map(\.name)
         )
-        let roles = Set(configuration.inventory.nodes.flatMap(\.roles))
+        let roles = Set(binding.inventory.nodes.flatMap(\.roles))
         let mismatches = fit.mismatches.filter { mismatch in
             // A role that closely resembles an existing one is a typo, even if the runbook handles an empty selection.
             let isMeant = mismatch.word.map { DidYouMean.suggestion(for: $0, among: roles) == nil } ?? false

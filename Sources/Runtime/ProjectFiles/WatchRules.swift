@@ -107,6 +107,20 @@ package enum WatchRules {
         configuration.watchedRunbooks.flatMap { self.diagnostics(ofWatching: $0, configuration, incomplete) }
             .filter { $0.severity == .error || $0.code == .unmetNeed }
             .map { Finding("runbook", .wrong, $0.message, remedy: $0.help) }
+            + self.omissions(configuration, incomplete).map { Finding("runbook", .note, $0) }
+    }
+
+    /// Returns a message for each cluster that has nodes for a watched runbook but does not fit it.
+    private static func omissions(_ configuration: SelfhealConfiguration, _ incomplete: [IncompleteChannel]) -> [String]
+    {
+        (configuration.hasSeveralClusters ? configuration.watchedRunbooks : []).flatMap { path -> [String] in
+            let file = RunbookFile.load(path.value)
+            guard let written = file.plan else {
+                return []
+            }
+            let asked = self.asked(ResolvedPlan(written, by: configuration).plan, configuration.watch)
+            return ServedClusters(of: asked, in: file, configuration, incomplete: incomplete).omissions
+        }
     }
 
     private static func diagnostics(
@@ -125,13 +139,18 @@ package enum WatchRules {
         if let obstacle = self.obstacle(toWatching: settled.plan, configuration) {
             return settled.diagnostics + [.unwatchableRunbook(path, obstacle)]
         }
-        let mismatches = RunbookFit.mismatches(
-            of: self.asked(settled.plan, configuration.watch),
-            in: file,
-            requestedBy: Engine.daemonName,
-            configuration,
-            incomplete: incomplete
-        )
+        let asked = self.asked(settled.plan, configuration.watch)
+        let served = ServedClusters(of: asked, in: file, configuration, incomplete: incomplete)
+        let mismatches = served.configurations.flatMap { cluster in
+            RunbookFit.mismatches(of: asked, in: file, requestedBy: Engine.daemonName, cluster, incomplete: incomplete)
+                .map { mismatch in
+                    var mismatch = mismatch
+                    if cluster.hasSeveralClusters, !asked.spansClusters {
+                        mismatch.message = "in cluster \(cluster.inventory.clusterName), \(mismatch.message)"
+                    }
+                    return mismatch
+                }
+        }
         let needs = mismatches.filter { $0.code == .unmetNeed }.map { need in
             var need = need
             need.message = "'\(path.value)', line \(need.span.start.line): \(need.message)"

@@ -14,17 +14,21 @@ import Synchronization
 import SystemIO
 
 extension Engine {
-    /// Returns the active freeze, if any.
-    package func freeze() async throws -> Freeze? {
+    /// Returns the freeze of all clusters, or else that of one of the clusters with these homes.
+    package func freeze(of homes: [String?] = []) async throws -> Freeze? {
+        try await self.freezes.current().freeze(of: homes)
+    }
+
+    package func activeFreezes() async throws -> Freezes {
         try await self.freezes.current()
     }
 
     /// Returns the triggered and manual runs that the store lists, newest first.
     ///
     /// `plans` supply the subjects of alert-triggered runs.
-    package func knownRuns(of plans: [Plan]) async throws -> [KnownRun] {
-        let alerts = try await self.answeredAlerts(of: plans)
-        var runs = try await self.store.runs(.latest(JournalLimits.runsPerListing))
+    package func knownRuns(of plans: [Plan], in scope: MonitorScope = .main) async throws -> [KnownRun] {
+        let alerts = try await self.answeredAlerts(of: plans, in: scope)
+        var runs = try await self.runs(self.store.runs(.latest(JournalLimits.runsPerListing)), of: scope)
             .map { summary in
                 let isOver = summary.outcome != nil || summary.state == RunState.stopped.rawValue
                 var run = KnownRun(
@@ -88,36 +92,37 @@ extension Engine {
     }
 
     /// Returns the time up to which a daemon last monitored, or `nil` if none ever has.
-    package func watchedUntil() async throws -> Instant? {
-        try await self.store.value(for: StateKeys.watchedUntil).map { Instant(milliseconds: $0) }
+    package func watchedUntil(in scope: MonitorScope = .main) async throws -> Instant? {
+        try await self.store.value(for: StateKeys.watchedUntil(scope)).map { Instant(milliseconds: $0) }
     }
 
-    package func setWatchedUntil(_ moment: Instant) async throws {
-        try await self.store.set(StateKeys.watchedUntil, to: moment.milliseconds)
+    package func setWatchedUntil(_ moment: Instant, in scope: MonitorScope = .main) async throws {
+        try await self.store.set(StateKeys.watchedUntil(scope), to: moment.milliseconds)
     }
 
     /// Returns the previous daemon's condition state.
     ///
     /// Unreadable state is discarded.
-    package func conditions() async throws -> [String: ConditionSnapshot] {
-        try await self.store.value(for: StateKeys.conditions) ?? [:]
+    package func conditions(in scope: MonitorScope = .main) async throws -> [String: ConditionSnapshot] {
+        try await self.store.value(for: StateKeys.conditions(scope)) ?? [:]
     }
 
-    package func setConditions(_ memory: [String: ConditionSnapshot]) async throws {
-        try await self.store.set(StateKeys.conditions, to: memory)
+    package func setConditions(_ memory: [String: ConditionSnapshot], in scope: MonitorScope = .main) async throws {
+        try await self.store.set(StateKeys.conditions(scope), to: memory)
     }
 
     /// Returns the persisted decisions for these runbooks, omitting unreadable ones.
-    package func decisions(on runbooks: [String]) async throws -> [String: [Decision]] {
+    package func decisions(on runbooks: [String], in scope: MonitorScope = .main) async throws -> [String: [Decision]] {
         var decisions: [String: [Decision]] = [:]
         for runbook in runbooks {
-            decisions[runbook] = try await self.store.value(for: StateKeys.decisions(on: runbook))
+            decisions[runbook] = try await self.store.value(for: StateKeys.decisions(on: runbook, scope))
         }
         return decisions
     }
 
-    package func setDecisions(_ decisions: [Decision], on runbook: String) async throws {
-        try await self.store.set(StateKeys.decisions(on: runbook), to: decisions)
+    package func setDecisions(_ decisions: [Decision], on runbook: String, in scope: MonitorScope = .main) async throws
+    {
+        try await self.store.set(StateKeys.decisions(on: runbook, scope), to: decisions)
     }
 
     /// The requester of triggered runs.
@@ -130,12 +135,13 @@ extension Engine {
     /// - Returns: The channels that did not reach every recipient, with their reasons.
     package func announce(_ notice: MonitorNotice, on channels: [String]) async -> [Delivery] {
         let moment = self.clock.now
+        let clusters = self.configuration.clusters.map(\.clusterName).joined(separator: ", ")
         return await self.messenger.announce(
             ChannelNotifier.Announcement(
                 id:
                     "watch-\(ContentDigest(of: Array(notice.message.utf8)).description.suffix(16))-\(moment.milliseconds)",
                 runbook: notice.runbook ?? "watch",
-                title: "Selfheal daemon for \(self.configuration.inventory.clusterName)",
+                title: "Selfheal daemon for \(clusters)",
                 severity: notice.severity,
                 message: notice.message
             ),
@@ -145,7 +151,12 @@ extension Engine {
     }
 
     /// Attaches the daemon, which then answers `why` and run requests, and is notified of freezes.
-    package func attach(_ watch: AttachedDaemon) {
-        self.watch.withLock { $0 = watch }
+    package func attach(_ watch: AttachedDaemon, as scope: MonitorScope = .main) {
+        self.watch.withLock { $0[scope] = watch }
+    }
+
+    /// Returns the attached monitor of a scope, or that of the default cluster if the scope's cluster was removed.
+    func monitor(_ scope: MonitorScope) -> AttachedDaemon? {
+        self.watch.withLock { $0[scope] ?? $0[.main] }
     }
 }

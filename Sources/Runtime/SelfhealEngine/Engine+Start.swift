@@ -36,7 +36,8 @@ extension Engine {
             founded()
             return try await self.drive(binding.run, observer: observer, waitsForLock: waitsForLock)
         }
-        let refusal = try await self.leftInDoubt(by: binding.plan.runbook).first?.text
+        let refusal = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first?
+            .text
         let pin = StoredIncarnations.FirstPin(
             receiptsIn: self.receiptDirectory,
             term: Term(self.store.term),
@@ -45,7 +46,7 @@ extension Engine {
         let founding = StoreLog.NewRun(
             row: try self.row(of: binding, source),
             alert: alert,
-            settings: try pin.map { [try $0.setting(of: binding.run)] } ?? [],
+            settings: try (pin.map { [try $0.setting(of: binding.run)] } ?? []) + self.storedSettings(of: binding),
             isDone: founded
         )
         return try await self.stopping(binding.run) {

@@ -28,7 +28,7 @@ package import SystemIO
 /// It is the store's only writer, drives the runs, and serves operators on a unix socket.
 package final class Engine: Sendable {
     private struct State {
-        var handles: [RunID: RunDriver.Handle] = [:]
+        var handles: [RunID: (handle: RunDriver.Handle, scope: MonitorScope)] = [:]
         /// The runs that this engine has created but not started driving, cached to avoid reading them back.
         var fresh: [RunID: RunBinding] = [:]
         /// The store's permanent name.
@@ -60,8 +60,8 @@ package final class Engine: Sendable {
     private let encodingCache = EncodingCache()
     private let server: Mutex<ControlServer?> = Mutex(nil)
     private let state = Mutex(State())
-    /// The daemon, if one is attached.
-    let watch: Mutex<AttachedDaemon?> = Mutex(nil)
+    /// The monitors of the daemon, if one is attached.
+    let watch = Mutex<[MonitorScope: AttachedDaemon]>([:])
     /// The log reader, if this engine keeps a log.
     let logReader: Mutex<LogReader?> = Mutex(nil)
     package let clock = SystemWallClock()
@@ -104,7 +104,7 @@ package final class Engine: Sendable {
     private init(_ configuration: SelfhealConfiguration) throws(EngineError) {
         do {
             self.store = try SQLiteStore.open(directory: configuration.storeDirectory, mode: .engine)
-            try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
+            try DescriptorLimit.raise(forNodes: configuration.spanningInventory.nodes.count)
             self.prober = try SocketProber()
             self.client = try SSHClient()
         } catch let error as StoreError {
@@ -141,7 +141,7 @@ package final class Engine: Sendable {
         }
         let settings = try Settings(configuration, over: self.transfer)
         do throws(DescriptorLimit.Shortage) {
-            try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
+            try DescriptorLimit.raise(forNodes: configuration.spanningInventory.nodes.count)
         } catch {
             throw EngineError("\(error)")
         }
@@ -192,12 +192,19 @@ package final class Engine: Sendable {
 
     /// Persists a new run, together with the answer to its alert, without starting it.
     package func create(_ binding: RunBinding, source: String, answering alert: Int64? = nil) async throws {
-        try await self.store.createRun(try self.row(of: binding, source), first: [], answering: alert, settings: [])
+        let (row, settings) = (try self.row(of: binding, source), try self.storedSettings(of: binding))
+        try await self.store.createRun(row, first: [], answering: alert, settings: settings)
         self.state.withLock { state in
             if state.fresh.count < Self.freshLimit {
                 state.fresh[binding.run] = binding
             }
         }
+    }
+
+    /// Returns the values that are stored together with a new run.
+    func storedSettings(of binding: RunBinding) throws -> [StoreSetting] {
+        let clusters = RunClusters(of: binding)
+        return clusters == RunClusters() ? [] : [try StateKeys.clusters(ofRun: binding.run.text).setting(clusters)]
     }
 
     func row(of binding: RunBinding, _ source: String) throws -> RunRow {
@@ -298,7 +305,8 @@ package final class Engine: Sendable {
         let isNew = records.isEmpty
         var refusal: String?
         if isNew, !despiteDoubt {
-            refusal = try await self.leftInDoubt(by: binding.plan.runbook).first?.text
+            refusal = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first?
+                .text
         }
         if refusal == nil {
             refusal = try await self.takeLocks(for: binding, isNew: isNew, waits: waitsForLock)
@@ -324,6 +332,7 @@ package final class Engine: Sendable {
         observer: any RunObserver
     ) async throws -> RunOutcome {
         let run = binding.run
+        let clusters = RunClusters(of: binding)
         let commands = ReceiptCommandRunner(
             client: self.client,
             term: Term(self.store.term),
@@ -332,9 +341,16 @@ package final class Engine: Sendable {
             supervisor: self.supervisor,
             memory: memory,
             // A slow connection can delay a command until after a freeze.
-            objection: { act in act.effectClass.isMutating ? self.freezes.known?.refusal : nil }
+            objection: { act in
+                let homes = clusters.homes(changedBy: act, in: binding.inventory)
+                return act.effectClass.isMutating ? self.freezes.known.freeze(of: homes)?.refusal : nil
+            }
         )
-        let guardRails = try await self.guardRails(for: binding, after: isFresh ? [] : self.store.events(of: run))
+        let guardRails = try await self.guardRails(
+            for: binding,
+            clusters,
+            after: isFresh ? [] : self.store.events(of: run)
+        )
         var (secrets, probes) = (secrets, self.probeRunner)
         probes.secrets = probes.secrets.limited(to: binding)
         secrets.configured = probes.secrets
@@ -357,7 +373,7 @@ package final class Engine: Sendable {
         )
         // From here on operator input must go through the driver, because a vote written directly would conflict with
         // its journal.
-        self.state.withLock { $0.handles[run] = driver.handle }
+        self.state.withLock { $0.handles[run] = (driver.handle, clusters.scope) }
         defer {
             self.state.withLock { $0.handles[run] = nil }
             driver.handle.close()
@@ -365,21 +381,26 @@ package final class Engine: Sendable {
         // A run that has not started cannot have any operator events.
         let history = isFresh ? [] : try await self.store.events(of: run)
         let outcome = try await driver.run(history: history, refusal: refusal)
-        try await self.locks.releaseLocks(binding.plan.locks, of: run)
+        try await self.locks.releaseLocks(binding.clusterLocks, of: run)
         await commands.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
         return outcome
     }
 
     /// The guard rails that each action of a run passes.
-    private func guardRails(for binding: RunBinding, after history: [RunEvent]) async throws -> AdmissionGuard {
+    private func guardRails(
+        for binding: RunBinding,
+        _ clusters: RunClusters,
+        after history: [RunEvent]
+    ) async throws -> AdmissionGuard {
         let watch = self.configuration.watch
         let changes = binding.changes(in: history)
-        let admission = Admission(
+        var admission = Admission(
             binding,
             isUnattended: binding.isUnattended,
             panicThreshold: watch.panicThreshold,
             after: changes.map(\.act)
         )
+        admission.nodesElsewhere = Set(self.configuration.nodes(outside: binding.inventory).map(\.name))
         try await self.completeLedger(for: admission.limits(watch.touch))
         self.ledger.add(changes.lastChanges(in: binding.inventory))
         return AdmissionGuard(
@@ -387,8 +408,8 @@ package final class Engine: Sendable {
             ledger: self.ledger,
             probes: AdmissionProbes(self.probeRunner, in: binding.inventory, timeout: watch.timeout),
             limits: { self.configuration.watch.touch },
-            freeze: { [freezes = self.freezes] in try await freezes.current() },
-            connectivityProblem: self.watch.withLock { $0?.connectivityProblem }
+            freeze: { try await self.freeze(of: clusters.homes(changedBy: $0, in: binding.inventory)) },
+            connectivityProblem: self.monitor(clusters.scope)?.connectivityProblem
         )
     }
 
@@ -409,15 +430,15 @@ package final class Engine: Sendable {
     }
 
     func handle(of run: RunID) -> RunDriver.Handle? {
-        self.state.withLock { $0.handles[run] }
+        self.state.withLock { $0.handles[run]?.handle }
     }
 
     /// Returns a handle to a run, whether this engine drives it or it is only in the store.
     package func reach(_ run: RunID) -> any ReachableRun {
-        guard let handle = self.handle(of: run) else {
+        guard let (handle, scope) = self.state.withLock({ $0.handles[run] }) else {
             return StoredRun(id: run, store: self.store)
         }
-        return DrivenRun(handle: handle, locks: self.locks, watch: self.watch.withLock { $0 })
+        return DrivenRun(handle: handle, locks: self.locks, watch: self.monitor(scope))
     }
 }
 

@@ -103,10 +103,10 @@ extension LiveProbeRunner {
         return UInt16(exactly: broker.port).map { KafkaEndpoint(address: broker.host, port: $0) }
     }
 
-    /// The one cluster of the configuration; brokers in several datacenters may be several clusters.
+    /// The expected cluster id; under `cluster`, brokers in several datacenters may be several clusters.
     private static func clusterID(in inventory: Inventory, beside node: Node) -> String? {
         let alike = inventory.nodes.filter { !Set($0.roles).isDisjoint(with: node.roles) }
-        let isOne = Set(alike.map(\.datacenter)).count == 1
+        let isOne = inventory.home != nil || Set(alike.map(\.datacenter)).count == 1
         return isOne && !inventory.clusterID.isEmpty ? inventory.clusterID : nil
     }
 

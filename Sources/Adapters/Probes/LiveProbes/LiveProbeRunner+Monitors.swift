@@ -51,6 +51,7 @@ extension LiveProbeRunner {
         guard let question = monitor.question(about: node) else {
             return ["problem": .string("the inventory lacks a value that the monitor '\(monitor.title)' needs")]
         }
+        let inventory = inventory.cluster(of: node)
         let timeout = time ?? monitor.timeout ?? self.observationTimeout
         let facts =
             if case .kafka(let ask) = question {

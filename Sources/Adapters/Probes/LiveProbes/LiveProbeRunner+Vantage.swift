@@ -88,7 +88,9 @@ extension LiveProbeRunner {
         let seconds = max(1, (timeout.count + 999) / 1_000)
         let words = ["sh", "-c", Self.script, "sh", node.host, "\(port)", "\(seconds)"]
         return await withTaskGroup(of: (NodeName, Snapshot?).self) { group in
-            for other in others.compactMap({ inventory[$0] }) {
+            for other in others.compactMap({ name in
+                inventory[name] ?? inventory.outsideVantage?.first { $0.name == name }
+            }) {
                 group.addTask {
                     // Allow the same time again for reaching the vantage node.
                     let facts = await self.ask(.ssh(words), of: other, in: inventory, timeout + .seconds(seconds))

@@ -73,6 +73,7 @@ package struct LiveProbeRunner: ProbeRunner {
             guard let node = inventory[target]?.becoming(order.become) else {
                 return ["problem": .string("\(target) is not in the inventory")]
             }
+            let inventory = inventory.cluster(of: node)
             if case .kafka(let questions) = order.question {
                 return await self.askKafka(questions, of: node, in: inventory, order.timeout)
             }

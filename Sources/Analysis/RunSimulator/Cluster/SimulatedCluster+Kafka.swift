@@ -88,7 +88,9 @@ extension SimulatedCluster {
         facts["serving"] = .bool(true)
         facts["controller"] =
             isLeaderless ? nil : .bool(self.group.controller(in: broker.datacenter)?.name == broker.name)
-        facts["cluster_id"] = .string(self.cluster.id)
+        facts["cluster_id"] = .string(
+            self.cluster.attributes[broker.name]?.cluster.map { "\($0)-id" } ?? self.cluster.id
+        )
         facts["broker_id"] = .int(Int64(index + 1))
         facts["alive_brokers"] = .int(Int64(self.group.listed(in: broker.datacenter).count))
         if asked.contains(.replication) {

@@ -43,6 +43,11 @@ package struct SteppedCluster: Sendable {
         scenario.durations.registration = .zero
         for (node, beginning) in zip(inventory.nodes, initialStates) {
             scenario.cluster.add(node, beginning)
+            if node.cluster != inventory.home {
+                scenario.cluster.attributes[node.name, default: .init()].cluster = inventory.name(
+                    ofCluster: node.cluster
+                )
+            }
         }
         // One partition begins at each broker.
         let sites = Dictionary(grouping: scenario.cluster.brokers, by: \.datacenter)

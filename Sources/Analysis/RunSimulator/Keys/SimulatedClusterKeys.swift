@@ -101,7 +101,8 @@ extension KeyTable {
                 default: member.process.rawValue,
                 "The initial state of its process."
             ),
-            Key("datacenter", .string, "The node's datacenter."),
+            Key("datacenter", .string, "The node's datacenter. Defaults to its 'cluster'."),
+            Key("cluster", .string, "The node's cluster, for selectors with 'cluster'. Defaults to the run's own."),
             Key("labels", .map(.text), "The node's labels, as in the configuration."),
             Key(
                 "ports",

@@ -10,6 +10,7 @@ extension Node {
     func configured(by attributes: Scenario.NodeAttributes) -> Node {
         var node = self
         node.labels = attributes.labels
+        node.cluster = attributes.cluster
         node.ports.merge(attributes.ports ?? [:]) { _, given in given }
         if node.monitor == nil, attributes.isMonitored {
             node.monitor = .tcp(port: "main")

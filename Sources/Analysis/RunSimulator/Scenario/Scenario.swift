@@ -100,6 +100,8 @@ extension Scenario {
         package var ports: [String: Int]?
         /// Whether the node has a monitor; only a real configuration can lack one.
         package var isMonitored = true
+        /// The name of its cluster, or `nil` for the scenario's own.
+        package var cluster: String?
 
         package init() {}
     }

@@ -11,6 +11,12 @@ extension ScenarioReader {
     func checkCluster(_ scenario: Scenario, _ root: YAMLNode) {
         self.checkMembers(scenario.cluster, root["cluster"])
         self.checkTimeline(scenario, root["timeline"])
+        if scenario.cluster.attributes.values.contains(where: { $0.cluster != nil }),
+            let problem = scenario.cluster.inventory.clusterModelProblem, let pair = root.pair("cluster")
+        {
+            let help = "list the voters of one cluster only, and give each cluster's brokers their own datacenter"
+            self.mistakes.report(.scenarioContradiction(problem, at: pair.key.span, help: help))
+        }
         if case .at = scenario.start, let watch = root.pair("watch") {
             self.mistakes.report(.scenarioIdleWatch(at: watch.key.span))
         }

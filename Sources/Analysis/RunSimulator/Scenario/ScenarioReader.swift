@@ -164,6 +164,7 @@ package struct ScenarioReader {
             ports[pair.key.text] = fields.int(of: pair.value, "ports", name: pair.key.text).map { Int($0) }
         }
         attributes.ports = ports.isEmpty ? nil : ports
+        attributes.cluster = fields.text("cluster")
         return attributes == Scenario.NodeAttributes() ? nil : attributes
     }
 
@@ -180,7 +181,7 @@ package struct ScenarioReader {
         member.epoch = fields.int("epoch") ?? member.epoch
         member.zxid = fields.int("zxid")
         member.isVoter = !fields.flag("observer")
-        member.datacenter = fields.text("datacenter") ?? ""
+        member.datacenter = fields.text("datacenter") ?? fields.text("cluster") ?? ""
         attributes[name] = self.attributes(fields)
         fields.finish()
         return member
@@ -196,7 +197,7 @@ package struct ScenarioReader {
         }
         broker.process = fields.word("state") ?? broker.process
         broker.isController = fields.flag("controller")
-        broker.datacenter = fields.text("datacenter") ?? ""
+        broker.datacenter = fields.text("datacenter") ?? fields.text("cluster") ?? ""
         attributes[name] = self.attributes(fields)
         fields.finish()
         return broker
@@ -219,7 +220,7 @@ package struct ScenarioReader {
         var host = Scenario.Host(name: NodeName(pair.key.text), roles: roles.map(\.text))
         host.service = fields.text("service")
         host.process = fields.word("state") ?? host.process
-        host.datacenter = fields.text("datacenter") ?? ""
+        host.datacenter = fields.text("datacenter") ?? fields.text("cluster") ?? ""
         attributes[host.name] = self.attributes(fields)
         return host
     }

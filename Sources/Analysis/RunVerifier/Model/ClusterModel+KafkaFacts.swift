@@ -120,7 +120,7 @@ extension ClusterModel {
         facts["controller"] = isLeaderless ? nil : .bool(controller == index)
         facts["alive_brokers"] = .int(Int64(listed.count))
         facts["broker_id"] = .int(Int64(self.inventory.nodes[index].id ?? index))
-        facts["cluster_id"] = .string(self.inventory.clusterID)
+        facts["cluster_id"] = .string(self.inventory.clusterID(of: self.inventory.nodes[index]))
         if asked.contains(.replication) {
             self.addReplication(of: index, clusterState, to: &facts)
         }

@@ -25,9 +25,20 @@ package enum SyntheticInventory {
     ) -> Inventory {
         var nodes: [Node] = []
         for (selection, values) in self.selections(of: plan, parameters: parameters) {
-            let datacenter = selection.datacenter.map { self.text(of: $0, values) } ?? ""
+            let given = selection.cluster.map { self.text(of: $0, values) }
+            let cluster = given == ClusterScope.wildcard ? nil : given
+            let datacenter = selection.datacenter.map { self.text(of: $0, values) } ?? cluster ?? ""
             let role = selection.role ?? "host"
-            let known = nodes.filter { $0.roles == [role] && (datacenter.isEmpty || $0.datacenter == datacenter) }
+            let known = nodes.filter { node in
+                node.roles == [role] && (datacenter.isEmpty || node.datacenter == datacenter)
+                    && (given == ClusterScope.wildcard || node.cluster == cluster)
+            }
+            let first = nodes.count
+            defer {
+                for index in first..<nodes.count {
+                    nodes[index].cluster = cluster
+                }
+            }
             if let names = selection.nodes {
                 let computed = (selection.computedNodes ?? []).map { NodeName(self.text(of: $0, values)) }
                 for name in names + computed where !nodes.contains(where: { $0.name == name }) {
@@ -68,9 +79,11 @@ package enum SyntheticInventory {
             let datacenter = selection.datacenter.map { self.text(of: $0, values) }
             let computed = (selection.computedNodes ?? []).map { NodeName(self.text(of: $0, values)) }
             let names = selection.nodes.map { $0 + computed }
+            let cluster = selection.cluster.map { self.text(of: $0, values) }
+            let scope = configured.scope(ofCluster: cluster, role: selection.role)
             let selected = all.filter { node in
                 (selection.role.map(node.roles.contains) ?? true) && (datacenter.map { $0 == node.datacenter } ?? true)
-                    && (names?.contains(node.name) ?? true)
+                    && (names?.contains(node.name) ?? true) && scope.contains(node)
             }
             chosen.formUnion(selected.prefix(names == nil ? counts[selection.name] ?? .max : .max).map(\.name))
         }
@@ -82,6 +95,25 @@ package enum SyntheticInventory {
         )
         inventory.clusters = configured.clusters
         inventory.roles = configured.roles
+        inventory.home = configured.home
+        // The model tells Kafka clusters apart by their datacenters.
+        inventory.nodes = inventory.nodes.map { node in
+            var node = node
+            if node.cluster != configured.home, node.datacenter.isEmpty {
+                node.datacenter = configured.name(ofCluster: node.cluster)
+            }
+            return node
+        }
+        inventory.members = configured.members?.map { member in
+            var modelled = Inventory(
+                clusterName: member.clusterName,
+                clusterID: member.clusterID.isEmpty ? "pretended-id" : member.clusterID,
+                nodes: [],
+                services: inventory.services
+            )
+            (modelled.home, modelled.roles) = (member.home, member.roles)
+            return modelled
+        }
         return inventory.withPlaceholderClusters(of: plan)
     }
 

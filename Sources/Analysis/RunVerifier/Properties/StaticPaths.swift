@@ -173,7 +173,9 @@ struct StaticPaths {
 
     /// The nodes of a selection by role; `nil` for other selections, and for a quorum that depends on an unknown mode.
     private func nodes(of selection: Selection) -> [CELValue]? {
-        guard let role = selection.role, selection.nodes == nil, selection.datacenter == nil else {
+        guard let role = selection.role, selection.nodes == nil, selection.datacenter == nil,
+            selection.cluster == nil
+        else {
             return nil
         }
         let hasMode = self.assumptions.kafka.mode != nil || self.assumptions.isConfigured
@@ -181,7 +183,9 @@ struct StaticPaths {
         guard self.known != nil || !dependsOnMode else {
             return nil
         }
-        let nodes = self.binding.inventory.nodes.filter { $0.roles.contains(role) }
+        let nodes = self.binding.inventory.nodes.filter {
+            $0.roles.contains(role) && $0.cluster == self.binding.inventory.home
+        }
         let extra = dependsOnMode && nodes.isEmpty ? [] : self.extraNames
         return nodes.map { Self.node($0.name.text, $0.roles, self.assumptions.isConfigured ? $0.labels : nil) }
             + extra.map { Self.node($0, [role], nil) }

@@ -35,6 +35,8 @@ struct DoctorCommand: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var cluster: ClusterFilter
+
     @Option(parsing: .unconditional, help: "The time limit for all hosts together: a duration such as 2m, or seconds.")
     var timeout = TimeoutArgument(argument: "1m")
 
@@ -61,32 +63,53 @@ struct DoctorCommand: AsyncParsableCommand {
         guard self.configuration.isNamed || isThere else {
             return DoctorReport(libraries: await Self.libraries())
         }
-        let (configuration, incomplete) = try self.configuration.loadWithIncompleteChannels()
+        let (all, incomplete) = try self.configuration.loadWithIncompleteChannels()
+        let configuration = try all.selectingOrExit(self.cluster.name)
+        let clusters = self.cluster.name == nil ? all.perCluster : [configuration]
         async let libraries = Self.libraries()
         let outlook = await StoreStatus.of(
             directory: configuration.storeDirectory,
             doubtful: RunState.endedInDoubt.rawValue
         )
         let freeze = await StoreState(configuration: configuration).freeze()
-        async let clusterID = self.clusterID(in: configuration.inventory)
+        async let pendingIDs = self.clusterIDs(in: clusters)
         async let complete = ChannelFacts.checking(configuration, within: self.timeout.length.duration)
-        let hosts = try await self.hosts(configuration)
+        let hosts = try await self.hosts(clusters.flatMap(\.inventory.nodes), configuration)
+        let clusterIDs = await pendingIDs
         let others = incomplete.map { ChannelFacts(name: $0.name, kind: $0.kind, missing: $0.missing) }
         var examination = DoctorReport(
             libraries: await libraries,
             hosts: hosts.map { HostFinding($0) },
             store: StoreFinding(StoreFacts(outlook, directory: configuration.storeDirectory, freeze: freeze)),
             channels: await complete + others,
-            clusterID: await clusterID
+            clusterID: clusterIDs.first
         )
+        var seen: Set<Finding> = []
         examination.prerequisites =
-            CredentialCheck.findings(in: configuration.inventory)
-            + WatchRules.findings(ofWatching: configuration, incomplete)
+            Array(clusterIDs.dropFirst())
+            + clusters.flatMap { CredentialCheck.findings(in: $0.inventory) }.filter { seen.insert($0).inserted }
+            + WatchRules.findings(ofWatching: all, incomplete)
         let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
         let limit = min(self.timeout.length, .seconds(15))
-        let trial = WatchedRunbookChecks(configuration: configuration, unreachable: unreachable, timeout: limit)
-        examination.prerequisites += try await trial.findings()
+        for cluster in clusters {
+            let trial = WatchedRunbookChecks(configuration: cluster, unreachable: unreachable, timeout: limit)
+            examination.prerequisites += try await trial.findings()
+        }
         return examination
+    }
+
+    private func clusterIDs(in clusters: [SelfhealConfiguration]) async -> [Finding] {
+        var findings: [Finding] = []
+        for cluster in clusters {
+            guard var finding = await self.clusterID(in: cluster.inventory) else {
+                continue
+            }
+            if cluster.hasSeveralClusters {
+                finding.detail = "in cluster \(cluster.inventory.clusterName), \(finding.detail)"
+            }
+            findings.append(finding)
+        }
+        return findings
     }
 
     private func clusterID(in inventory: Inventory) async -> Finding? {
@@ -101,10 +124,10 @@ struct DoctorCommand: AsyncParsableCommand {
         }
     }
 
-    private func hosts(_ configuration: SelfhealConfiguration) async throws -> [HostFacts] {
+    private func hosts(_ nodes: [Node], _ configuration: SelfhealConfiguration) async throws -> [HostFacts] {
         let client: SSHClient
         do {
-            try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
+            try DescriptorLimit.raise(forNodes: nodes.count)
             client = try SSHClient()
         } catch {
             Terminal.printMessage("\(error)")
@@ -112,7 +135,7 @@ struct DoctorCommand: AsyncParsableCommand {
         }
         let visits = HostInspector(client: client, limit: self.timeout.length)
         let family = await StoredIncarnations.knownFamily(inStoreAt: configuration.storeDirectory)
-        let facts = await visits.visit(configuration.inventory.nodes, family: family)
+        let facts = await visits.visit(nodes, family: family)
         await client.shutDown()
         return facts
     }

@@ -9,6 +9,7 @@ import RunPlan
 import RunReports
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
 struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -29,6 +30,8 @@ struct PlanCommand: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var cluster: ClusterOption
+
     @Option(name: .customLong("param"), help: "A parameter, as name=value. Repeatable.")
     var parameters: [String] = []
 
@@ -36,9 +39,10 @@ struct PlanCommand: AsyncParsableCommand {
     var format = OutputFormat.text
 
     func run() async throws {
-        let (configuration, incomplete) =
+        let (all, incomplete) =
             try self.configuration.standalone(toRun: self.file).map { ($0, [IncompleteChannel]()) }
             ?? self.configuration.loadWithIncompleteChannels()
+        let configuration = try all.selectingOrExit(self.cluster.name)
         let fitting = try PreparedRun.load(
             self.file,
             run: RunID("plan"),
@@ -47,18 +51,22 @@ struct PlanCommand: AsyncParsableCommand {
             incomplete: incomplete
         )
         switch self.format {
-        case .text: self.printText(fitting.preview, fitting.binding, configuration.watch)
+        case .text: self.printText(fitting.preview, fitting.binding, configuration)
         case .json:
             let limits = self.limits(of: fitting.preview, fitting.binding, configuration.watch)
             Terminal.output(fitting.preview.json(fitting.binding.plan, limits).prettyText)
         }
     }
 
-    private func printText(_ preview: PlanPreview, _ binding: RunBinding, _ watch: MonitorSettings) {
+    private func printText(_ preview: PlanPreview, _ binding: RunBinding, _ configuration: SelfhealConfiguration) {
+        let watch = configuration.watch
         let limits = watch.touch
         let plan = binding.plan
         Terminal.output("\(plan.runbook): \(plan.title)")
-        Terminal.output("cluster \(binding.inventory.clusterName), plan \(plan.digest)")
+        let clusters = RunClusters(of: binding).names(in: configuration)
+        Terminal.output(
+            "\(clusters.count > 1 ? "clusters" : "cluster") \(clusters.joined(separator: ", ")), plan \(plan.digest)"
+        )
         for setting in plan.settings ?? [] {
             Terminal.output("setting \(setting.name): \(setting.value.text)")
         }
@@ -142,7 +150,9 @@ extension PlanCommand {
                     continue
                 }
                 for node in step.targets?.candidates ?? [] where !touched.contains(node) {
-                    if let reason = limits.refusal(of: node, after: touched, in: binding.inventory) {
+                    let cluster = binding.inventory[node]?.cluster
+                    let alike = touched.filter { binding.inventory[$0]?.cluster == cluster }
+                    if let reason = limits.refusal(of: node, after: alike, in: binding.inventory) {
                         return Excess(step: step.state.step, node: node, reason: reason, isCertain: isCertain)
                     }
                     touched.insert(node)

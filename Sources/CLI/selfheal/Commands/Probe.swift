@@ -61,6 +61,8 @@ struct ProbeCommand: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var cluster: ClusterFilter
+
     @Option(help: "A port's name in the configuration, such as client, or its number.")
     var port: String?
 
@@ -142,8 +144,8 @@ struct ProbeCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let configuration = try self.configuration.loadForReading()
-        let inventory = configuration.inventory
+        let configuration = try self.configuration.loadForReading().selectingOrExit(self.cluster.name)
+        let inventory = self.cluster.name == nil ? configuration.spanningInventory : configuration.inventory
         let nodes = try Self.nodes(self.targets, in: inventory)
         let question = try self.kind.isMonitors ? nil : self.question()
         let prober: SocketProber

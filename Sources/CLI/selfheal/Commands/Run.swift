@@ -30,6 +30,8 @@ struct Run: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var cluster: ClusterOption
+
     @Option(name: .customLong("param"), help: "A parameter, as name=value. Repeatable.")
     var parameters: [String] = []
 
@@ -52,7 +54,8 @@ struct Run: AsyncParsableCommand {
     var anyway = false
 
     func run() async throws {
-        let configuration = try self.configuration.standalone(toRun: self.file) ?? self.configuration.load()
+        let all = try self.configuration.standalone(toRun: self.file) ?? self.configuration.load()
+        let configuration = try all.selectingOrExit(self.cluster.name)
         let binding = try PreparedRun.load(
             self.file,
             run: RunNaming.fresh(),
@@ -81,9 +84,9 @@ struct Run: AsyncParsableCommand {
         }
         try await remoteSession.submitToDaemon(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
         // No daemon holds the store, so this process becomes its engine.
-        let session = try await LiveSession.open(configuration, isQuiet: self.quiet)
+        let session = try await LiveSession.open(all, isQuiet: self.quiet)
         if !self.anyway {
-            try await session.refuseIfInterrupted(of: binding.plan.runbook)
+            try await session.refuseIfInterrupted(of: binding.plan.runbook, inCluster: binding.inventory.home)
         }
         try await session.begin(binding, source: self.file)
         try await session.finish(binding.run, despiteDoubt: self.anyway)

@@ -37,7 +37,7 @@ struct ScanKeys: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let inventory = try self.configuration.loadForReading().inventory
+        let inventory = try self.configuration.loadForReading().spanningInventory
         let named = Set(try ProbeCommand.nodes(self.targets, in: inventory))
         let nodes = inventory.nodes.filter { self.targets.isEmpty || named.contains($0.name) }
         let unreachable = nodes.filter { $0.ssh == nil }.map(\.name.text)

@@ -122,12 +122,22 @@ struct Serve: AsyncParsableCommand {
     }
 
     private func logMonitoredRunbooks(_ configuration: SelfhealConfiguration, _ runbooks: [Daemon.Runbook]) {
-        let nodes = configuration.inventory.nodes.count { $0.monitor != nil }
-        let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
-        Terminal.printMessage(
-            "monitoring \(nodes.counted("node")) of \(configuration.inventory.clusterName) every "
-                + "\(configuration.watch.every); watched runbooks: \(names.isEmpty ? "none" : names)"
-        )
+        func names(_ scope: MonitorScope) -> String {
+            runbooks.filter { $0.scope == scope }.map(\.plan.runbook).joined(separator: ", ")
+        }
+        for cluster in configuration.clusters {
+            let (nodes, own) = (cluster.nodes.count { $0.monitor != nil }, names(.cluster(cluster.home)))
+            guard !configuration.hasSeveralClusters || !cluster.nodes.isEmpty || !own.isEmpty else {
+                continue
+            }
+            Terminal.printMessage(
+                "monitoring \(nodes.counted("node")) of \(cluster.clusterName) every "
+                    + "\(configuration.watch.every); watched runbooks: \(own.isEmpty ? "none" : own)"
+            )
+        }
+        if !names(.spanning).isEmpty {
+            Terminal.printMessage("watched runbooks across clusters: \(names(.spanning))")
+        }
     }
 
     private func rereadOnSignal(_ files: ServiceFiles) -> any DispatchSourceSignal {
@@ -185,8 +195,9 @@ struct FreezeCommand: AsyncParsableCommand {
         commandName: "freeze",
         abstract: "Block all triggers and all commands that change something, until 'unfreeze'.",
         discussion: """
-            The freeze applies to every run of this store and survives restarts. A blocked step fails and follows \
-            its failure route. Probes continue. Commands that are already running are not stopped; use 'selfheal \
+            The freeze applies to every run of this store, or with --cluster to one cluster, and survives restarts. \
+            A blocked step fails and follows its failure route. \
+            Probes continue. Commands that are already running are not stopped; use 'selfheal \
             cancel' for that.
             """
     )
@@ -199,6 +210,8 @@ struct FreezeCommand: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var cluster: ClusterFilter
+
     func validate() throws {
         guard self.because.contains(where: { !$0.isWhitespace }) else {
             throw ValidationError("give a reason with --reason; it is shown to everyone whom the freeze blocks")
@@ -206,7 +219,11 @@ struct FreezeCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await OperatorOptions.send(.freeze(because: self.because), self.configuration, evenIfWrong: true)
+        try await OperatorOptions.send(
+            .freeze(because: self.because, cluster: self.cluster.name),
+            self.configuration,
+            evenIfWrong: true
+        )
     }
 }
 
@@ -215,8 +232,10 @@ struct Unfreeze: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var cluster: ClusterFilter
+
     func run() async throws {
-        try await OperatorOptions.send(.unfreeze, self.configuration)
+        try await OperatorOptions.send(self.cluster.name.map { .unfreezeCluster($0) } ?? .unfreeze, self.configuration)
     }
 }
 
@@ -232,7 +251,13 @@ struct Why: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var cluster: ClusterFilter
+
     func run() async throws {
-        try await OperatorOptions.send(.why(runbook: self.runbook), self.configuration, evenIfWrong: true)
+        try await OperatorOptions.send(
+            .why(runbook: self.runbook, cluster: self.cluster.name),
+            self.configuration,
+            evenIfWrong: true
+        )
     }
 }

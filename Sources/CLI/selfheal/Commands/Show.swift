@@ -22,6 +22,8 @@ struct Runs: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var cluster: ClusterFilter
+
     @Option(parsing: .unconditional, help: "The number of runs, at least 1.")
     var limit = 20
 
@@ -39,21 +41,40 @@ struct Runs: AsyncParsableCommand {
         let store = try JournalReader.open(configuration)
         let status = StoreState(configuration: configuration)
         let isDriven = status.engine != nil
-        let runs = try await store.reporting { try await $0.runs(.latest(self.limit)) }
+        let home = try configuration.selectingOrExit(self.cluster.name).inventory.home
+        let runs = try await store.reporting { store in
+            var runs: [(summary: RunSummary, clusters: RunClusters)] = []
+            let searched = self.cluster.name == nil ? self.limit : JournalLimits.runsPerListing
+            for summary in try await store.runs(.latest(searched)) where runs.count < self.limit {
+                let clusters = try await store.clusters(ofRun: summary.id)
+                if self.cluster.name == nil || clusters.homes.contains(home) {
+                    runs.append((summary, clusters))
+                }
+            }
+            return runs
+        }
         switch self.format {
         case .json:
-            Terminal.output(JSON.array(runs.map(\.json)).prettyText)
+            let objects = runs.map {
+                JSON.object(($0.summary.json.members ?? []) + $0.clusters.json(in: configuration))
+            }
+            Terminal.output(JSON.array(objects).prettyText)
         case .text:
             guard !runs.isEmpty else {
                 Terminal.printMessage("there are no runs yet")
                 return
             }
             await status.printFreezeNotice()
-            var table = TextTable(["RUN", "RUNBOOK", "STATE", "REQUESTED BY", "STARTED", "TOOK"])
-            for run in runs {
+            let showsClusters = configuration.hasSeveralClusters || runs.contains { $0.clusters != RunClusters() }
+            let titles = ["RUN", "RUNBOOK", "STATE", "REQUESTED BY", "STARTED", "TOOK"]
+            var table = TextTable(titles + (showsClusters ? ["CLUSTER"] : []))
+            for (run, clusters) in runs {
                 let started = CalendarText.utc(Instant(milliseconds: run.createdAt))
                 let took = run.took(isDriven: isDriven)
-                table.add([run.id, run.runbook, run.status(isDriven: isDriven), run.requestedBy, started, took])
+                let names = showsClusters ? [clusters.names(in: configuration).joined(separator: ", ")] : []
+                table.add(
+                    [run.id, run.runbook, run.status(isDriven: isDriven), run.requestedBy, started, took] + names
+                )
             }
             Terminal.output(table.text)
         }
@@ -104,7 +125,8 @@ struct Show: AsyncParsableCommand {
             let details = [
                 JSONMember("plan_digest", .string(summary.planDigest)), JSONMember("records", story.records),
             ]
-            Terminal.output(JSON.object((summary.json.members ?? []) + details).prettyText)
+            let clusters = RunClusters(of: binding).json(in: configuration)
+            Terminal.output(JSON.object((summary.json.members ?? []) + clusters + details).prettyText)
         case .text:
             let isDriven = StoreState(configuration: configuration).engine != nil
             let style = RunReport.Manner(

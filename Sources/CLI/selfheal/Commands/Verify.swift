@@ -97,6 +97,8 @@ struct Verify: ParsableCommand {
     @Option(help: "A configuration whose nodes, labels, ports and settings replace the simulated ones.")
     var config: String?
 
+    @OptionGroup var cluster: ClusterOption
+
     @Option(parsing: .unconditional, help: "The limit on states.")
     var maxStates = 10_000_000
 
@@ -123,7 +125,7 @@ struct Verify: ParsableCommand {
         let (kafka, counts) = (try self.kafka(), try self.counts(plan))
         let inventory =
             configuration.map {
-                SyntheticInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory)
+                SyntheticInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory(for: plan))
             }
             ?? SyntheticInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka)
         var assumptions = try self.assumptions(plan, nodes: inventory.nodes.map(\.name.text))
@@ -205,12 +207,15 @@ struct Verify: ParsableCommand {
     /// `SELFHEAL_CONFIG` and the default file are not read.
     private func configuration() throws -> SelfhealConfiguration? {
         guard let path = self.config else {
+            if self.cluster.name != nil {
+                try self.refuse("'--cluster' needs '--config'")
+            }
             return nil
         }
         guard self.mode == nil else {
             try self.refuse("'--mode' cannot be used with '--config': the configured nodes decide the mode")
         }
-        return try ConfigurationOption.parse(["--config=\(path)"]).loadForReading()
+        return try ConfigurationOption.parse(["--config=\(path)"]).loadForReading().selectingOrExit(self.cluster.name)
     }
 
     /// Returns the names of the values that are fixed.

@@ -36,20 +36,21 @@ struct LiveSession {
     /// Refuses to start a runbook that has an interrupted run.
     ///
     /// That run may have commands in flight, and would later resume from stale state.
-    func refuseIfInterrupted(of runbook: String) async throws {
+    func refuseIfInterrupted(of runbook: String, inCluster home: String?) async throws {
         let unfinished: [RunSummary]
+        let others: [RunSummary]
         let doubtful: LeftInDoubt?
         do {
             unfinished = try await self.engine.unfinished()
-            doubtful = try await self.engine.leftInDoubt(by: runbook).first
+            others = try await self.engine.runs(unfinished.filter { $0.runbook == runbook }, inCluster: home)
+            doubtful = try await self.engine.leftInDoubt(by: runbook, inCluster: home).first
         } catch {
             try await self.fail(error)
         }
-        for other in unfinished where other.runbook != runbook {
+        for other in unfinished where !others.contains(other) {
             let what = "run \(other.id) of '\(other.runbook)' was interrupted"
             Terminal.printMessage("\(what); continue it with 'selfheal resume \(other.id)'")
         }
-        let others = unfinished.filter { $0.runbook == runbook }
         guard let first = others.first else {
             guard let doubtful else {
                 return

@@ -42,13 +42,18 @@ struct PreparedRun {
             run: run,
             plan: plan,
             parameters: try ParameterValues.read(parameters, for: plan),
-            inventory: configuration.inventory,
+            inventory: configuration.inventory(for: plan),
             requestedBy: configuration.localPrincipal.name,
             requesterMayApprove: configuration.requesterMayApprove,
             secrets: try secretFiles.flatMap { try ParameterValues.secrets(parameters, files: $0, for: plan) }
         )
         let preview = PlanPreview(of: binding)
         let mismatches = RunbookFit.mismatches(preview, of: binding, in: loaded, configuration, incomplete: incomplete)
+        if configuration.hasSeveralClusters, !plan.spansClusters, mismatches.hasErrors {
+            let names = configuration.clusters.map(\.clusterName).joined(separator: ", ")
+            let own = configuration.inventory.clusterName
+            Terminal.printMessage("the runbook does not fit cluster \(own); --cluster selects one of \(names)")
+        }
         try self.expectNone(mismatches, in: loaded)
         return PreparedRun(binding: binding, preview: preview)
     }

@@ -56,13 +56,14 @@ final class RemoteSession: Sendable {
     ///
     /// - Throws: The run's exit status.
     func submitToDaemon(_ binding: RunBinding, source: String, isAnyway: Bool) async throws {
-        let order = ManualRunOrder(
+        var order = ManualRunOrder(
             plan: binding.plan,
             parameters: binding.parameters,
             secrets: binding.secrets,
             source: source,
             isAnyway: isAnyway
         )
+        order.cluster = binding.inventory.home
         var viewerTasks = ViewerTasks()
         defer { viewerTasks.leave() }
         var isTaken = true
@@ -135,7 +136,7 @@ final class RemoteSession: Sendable {
             "the daemon executes this run; Ctrl-C cancels it, and it continues if this terminal closes"
         )
         if let freeze {
-            Terminal.printMessage("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
+            Terminal.printMessage(freeze)
         }
     }
 

@@ -98,10 +98,13 @@ final class ServiceFiles: Sendable {
     /// If any cannot be started automatically, prints all reasons and exits with status 2.
     func runbooks(of configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
         var loaded: [Daemon.Runbook] = []
+        var names: [String] = []
         var isWrong = false
         for path in configuration.watchedRunbooks.map(\.value) + self.runbooks {
             do {
-                loaded.append(try self.runbook(path, configuration))
+                let served = try self.runbooks(at: path, configuration)
+                loaded += served
+                names += served.prefix(1).map(\.plan.runbook)
             } catch let refusal as Refusal {
                 Terminal.printMessage("\(path): \(refusal.text)")
                 isWrong = true
@@ -110,7 +113,6 @@ final class ServiceFiles: Sendable {
             }
         }
         self.found.withLock { $0.runbooks = configuration.watchedRunbooks.map(\.value) + self.runbooks }
-        let names = loaded.map(\.plan.runbook)
         for name in Set(names) where names.count(where: { $0 == name }) > 1 {
             Terminal.printMessage("two of the watched runbooks are called '\(name)'")
             isWrong = true
@@ -133,7 +135,8 @@ final class ServiceFiles: Sendable {
         let text: String
     }
 
-    private func runbook(_ path: String, _ configuration: SelfhealConfiguration) throws -> Daemon.Runbook {
+    /// Returns a runbook once for each monitor that watches it.
+    private func runbooks(at path: String, _ configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
         let file = RunbookFile.load(path)
         guard let written = file.plan else {
             Terminal.printMessage(DiagnosticRenderer(files: file.files).render(file.diagnostics))
@@ -143,19 +146,24 @@ final class ServiceFiles: Sendable {
         if let obstacle = WatchRules.obstacle(toWatching: plan, configuration) {
             throw Refusal(text: obstacle)
         }
-        try PreparedRun.requirePreflight(
-            of: WatchRules.asked(plan, configuration.watch),
-            in: file,
-            requestedBy: Engine.daemonName,
-            configuration
-        )
+        let asked = WatchRules.asked(plan, configuration.watch)
+        let served = ServedClusters(of: asked, in: file, configuration)
+        for omission in served.omissions {
+            Terminal.printMessage("\(path): \(omission)")
+        }
         let values = plan.parameters.compactMap { parameter in parameter.defaultValue.map { (parameter.name, $0) } }
-        return Daemon.Runbook(
-            plan: plan,
-            parameters: Dictionary(uniqueKeysWithValues: values),
-            source: file.file.text,
-            objection: plan.autonomy == .automatic ? self.objection(to: plan, at: path, configuration) : nil
-        )
+        return try served.configurations.map { configuration in
+            try PreparedRun.requirePreflight(of: asked, in: file, requestedBy: Engine.daemonName, configuration)
+            var runbook = Daemon.Runbook(
+                plan: plan,
+                parameters: Dictionary(uniqueKeysWithValues: values),
+                source: file.file.text,
+                objection: plan.autonomy == .automatic ? self.objection(to: plan, at: path, configuration) : nil
+            )
+            let isSpanning = configuration.hasSeveralClusters && plan.spansClusters
+            runbook.scope = isSpanning ? .spanning : .cluster(configuration.inventory.home)
+            return runbook
+        }
     }
 
     /// Returns the reason why an automatic runbook needs approval, if any.
@@ -163,11 +171,12 @@ final class ServiceFiles: Sendable {
     /// The runbook is simulated whenever it or its tests change.
     private func objection(to plan: Plan, at path: String, _ configuration: SelfhealConfiguration) -> String? {
         let tests = TestFiles.beside(path).flatMap { TextFile.exists($0) ? $0 : nil }
-        let key = "\(plan.digest) \(tests.map(Self.mark) ?? "") \(configuration.inventory.nodes.map(\.name.text))"
+        let inventory = configuration.inventory(for: plan)
+        let key = "\(plan.digest) \(tests.map(Self.mark) ?? "") \(inventory.nodes.map(\.name.text))"
         if let known = self.found.withLock({ $0.trials[key] }) {
             return known
         }
-        let objection = UnattendedStart.objection(to: plan, tests: tests, in: configuration.inventory)
+        let objection = UnattendedStart.objection(to: plan, tests: tests, in: inventory)
         if let objection {
             Terminal.printMessage(
                 "\(path): starts need approval despite 'autonomy: automatic', because \(objection)"

@@ -7,10 +7,10 @@ import RunStorage
 import SelfhealEngine
 
 extension StoreState {
-    /// Prints the active freeze, if any, to standard error.
+    /// Prints the active freezes to standard error.
     func printFreezeNotice() async {
-        if let freeze = await self.freeze() {
-            Terminal.printMessage("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
+        for notice in await self.freezeNotices() {
+            Terminal.printMessage(notice)
         }
     }
 

@@ -81,7 +81,7 @@ package struct NodeParameters: Hashable, Sendable {
     }
 
     /// Splits `host:port` and `[v6]:port`; a bare host or IPv6 address has no port.
-    private static func hostAndPort(_ label: String) -> (host: String, port: Int?) {
+    static func hostAndPort(_ label: String) -> (host: String, port: Int?) {
         var (host, port) = (label[...], Int?.none)
         if let colon = label.lastIndex(of: ":"), let number = UInt16(label[label.index(after: colon)...]),
             !label[..<colon].contains(":") || label[..<colon].hasSuffix("]")
@@ -92,7 +92,7 @@ package struct NodeParameters: Hashable, Sendable {
     }
 
     /// Removes differences of case, the final dot of a name, and the abbreviations of an IPv6 address.
-    private static func normalized(_ host: String) -> String {
+    static func normalized(_ host: String) -> String {
         let host = String(host.hasSuffix(".") ? host.dropLast() : host[...]).lowercased()
         guard host.contains(":") else {
             return host

@@ -27,9 +27,11 @@ extension Action {
         guard case .request(let request) = self.command else {
             return self.changedTarget(in: inventory).flatMap { inventory[$0] }.map { [$0] } ?? []
         }
-        var kinds: Set<[String]> = []
+        var kinds: Set<[String?]> = []
         let host = request.host
-        let nodes = inventory.nodes.filter { $0.host.lowercased() == host && kinds.insert($0.roles).inserted }
+        let nodes = inventory.nodes.filter { node in
+            node.host.lowercased() == host && kinds.insert([node.cluster] + node.roles.map(Optional.some)).inserted
+        }
         return self.effectClass.isMutating ? nodes : []
     }
 }

@@ -27,6 +27,12 @@ package struct Admission: Sendable {
         package var isEmpty: Bool {
             self == Checks()
         }
+
+        /// A request to a shared host can concern the quorums of several clusters.
+        fileprivate mutating func add(_ voters: [NodeName], as role: RoleTraits) {
+            let known = self.voters[role] ?? []
+            self.voters[role] = known + voters.filter { !known.contains($0) }
+        }
     }
 
     /// The results of ``Checks``.
@@ -66,6 +72,8 @@ package struct Admission: Sendable {
     package let inventory: Inventory
     /// A trigger started the run, and no approver agreed to heal a mass failure.
     package let isUnattended: Bool
+    /// The nodes of other clusters that the inventory lacks, whose changes count against their own limits.
+    package var nodesElsewhere: Set<NodeName> = []
     private let isForMassFailure: Bool
     private let panicThreshold: Int
     /// The number of actions that changed each target, including those in progress.
@@ -103,11 +111,12 @@ package struct Admission: Sendable {
     }
 
     private func rules(for act: Action, on node: Node) -> Rules {
-        Rules(
-            quorums: QuorumMargin.all(taking: node, in: self.inventory),
-            lostQuorum: self.isForMassFailure ? nil : LostQuorumRule(for: act, on: node, in: self.inventory),
+        let cluster = self.inventory.cluster(of: node)
+        return Rules(
+            quorums: QuorumMargin.all(taking: node, in: cluster),
+            lostQuorum: self.isForMassFailure ? nil : LostQuorumRule(for: act, on: node, in: cluster),
             peers: self.isUnattended
-                ? PeerGroupMargin(taking: node, in: self.inventory, threshold: self.panicThreshold) : nil,
+                ? PeerGroupMargin(taking: node, in: cluster, threshold: self.panicThreshold) : nil,
             keepsPartitions: node.hasPartitionMonitor || node.isBroker && self.isUnattended
         )
     }
@@ -118,11 +127,11 @@ package struct Admission: Sendable {
         for node in act.effectClass.takesDown ? act.changedNodes(in: self.inventory) : [] {
             let rules = self.rules(for: act, on: node)
             for margin in rules.quorums {
-                checks.voters[margin.role] = margin.voters
+                checks.add(margin.voters, as: margin.role)
                 monitored.formUnion(margin.voters)
             }
             if let rule = rules.lostQuorum {
-                checks.voters[rule.role] = rule.voters
+                checks.add(rule.voters, as: rule.role)
                 checks.ports.append(node.name)
             }
             monitored.formUnion(rules.peers?.company ?? [])
@@ -204,10 +213,11 @@ package struct Admission: Sendable {
 
     /// An unknown count refuses nothing: without a controller it is always unknown, and brokers may have to be stopped then.
     private func partitionRefusal(_ broker: Node, kept count: Int?, _ inProgress: Set<NodeName>) -> String? {
+        let others = inProgress.sorted().compactMap { self.inventory[$0] }.filter { $0.cluster == broker.cluster }
         if count != nil || broker.hasPartitionMonitor,
-            let other = inProgress.sorted().first(where: { $0 != broker.name && self.inventory[$0]?.isBroker ?? false })
+            let other = others.first(where: { $0.name != broker.name && $0.isBroker })
         {
-            return "\(other) is being stopped, so the in-sync replicas are unknown until that has finished"
+            return "\(other.name) is being stopped, so the in-sync replicas are unknown until that has finished"
         }
         guard let count, count > 0 else {
             return nil
@@ -219,12 +229,24 @@ package struct Admission: Sendable {
 
     private func blastRadiusRefusal(_ target: NodeName, _ evidence: Evidence, _ ledger: ChangeLedger) -> String? {
         let limits = self.limits(evidence.limits)
-        if self.changed[target] == nil,
-            let refusal = limits.refusal(of: target, after: Set(self.changed.keys), in: self.inventory)
-        {
+        let changed = Set(self.changes(self.changed, inClusterOf: target).keys)
+        if self.changed[target] == nil, let refusal = limits.refusal(of: target, after: changed, in: self.inventory) {
             return refusal
         }
-        return limits.together?.refusal(of: target, after: ledger.lastChanges, in: self.inventory, at: evidence.now)
+        let recent = self.changes(ledger.lastChanges, inClusterOf: target)
+        return limits.together?.refusal(of: target, after: recent, in: self.inventory, at: evidence.now)
+    }
+
+    /// A host outside every cluster counts as part of the run's own.
+    private func changes<Value>(_ all: [NodeName: Value], inClusterOf target: NodeName) -> [NodeName: Value] {
+        guard self.inventory.members != nil || !self.nodesElsewhere.isEmpty else {
+            return all
+        }
+        func cluster(of name: NodeName) -> String? {
+            if let node = self.inventory[name] { node.cluster } else { self.inventory.home }
+        }
+        let own = cluster(of: target)
+        return all.filter { !self.nodesElsewhere.contains($0.key) && cluster(of: $0.key) == own }
     }
 
     /// While our connectivity is suspect, an unattended run changes nothing.
@@ -255,6 +277,6 @@ extension Node {
 extension Freeze {
     /// The reason why an action is not sent during this freeze.
     package var refusal: String {
-        "\(self.text); run 'selfheal unfreeze' to lift the freeze"
+        "\(self.text); run '\(self.remedy)' to lift the freeze"
     }
 }

@@ -73,6 +73,9 @@ struct GuardRails {
     let maintenance: Maintenance
     /// The number of monitored nodes.
     let watched: Int
+    let inventory: Inventory
+    /// The reason that a runbook's locks are unavailable, by runbook.
+    let lockConflicts: [String: String]
 
     /// Returns the indices of the runs that match the predicate.
     ///
@@ -257,7 +260,7 @@ struct GuardRails {
                 )
             }
         }
-        return nil
+        return self.lockConflicts[runbook.name].map { .hold(because: $0, until: nil) }
     }
 
     /// Returns the reason that a manual run must not start, or `nil`.
@@ -341,12 +344,11 @@ struct GuardRails {
         given: [String: Fact],
         after recentOccurrences: [KnownRun]
     ) -> Verdict {
-        let scope = runbook.company(given: given)
-        let down = scope.count { self.health.health(of: $0) == .down }
+        let (down, size) = self.worstCluster(among: runbook.company(given: given))
         // A single failure is never a mass failure, however small the group.
-        let isPanic = down > 1 && down * 100 > scope.count * self.settings.panicThreshold
+        let isPanic = down > 1 && down * 100 > size * self.settings.panicThreshold
         let share =
-            "\(down) of its \(scope.count.counted("node")) are down, above the panic threshold of \(self.settings.panicThreshold) %"
+            "\(down) of its \(size.counted("node")) are down, above the panic threshold of \(self.settings.panicThreshold) %"
         if isPanic, !runbook.plan.isForMassFailure {
             return .hold(because: "\(share), and the runbook does not set 'mass_failure: true'", until: nil)
         }
@@ -368,6 +370,16 @@ struct GuardRails {
             }
             return .start
         }
+    }
+
+    /// Returns the part of a peer group, by cluster, with the largest share of nodes down.
+    private func worstCluster(among group: Set<NodeName>) -> (down: Int, size: Int) {
+        let parts =
+            self.inventory.members == nil
+            ? [Array(group)] : Array(Dictionary(grouping: group) { self.inventory[$0]?.cluster }.values)
+        let counts = parts.map { part in (down: part.count { self.health.health(of: $0) == .down }, size: part.count) }
+        return counts.filter { $0.down > 1 }.max { ($0.down * $1.size, $0.down) < ($1.down * $0.size, $1.down) }
+            ?? (0, group.count)
     }
 
     private func recentOccurrences(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> [KnownRun] {

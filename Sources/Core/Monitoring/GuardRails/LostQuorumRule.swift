@@ -46,7 +46,9 @@ struct LostQuorumRule: Hashable, Sendable {
             reports.contains { $0.target == voter && $0.facts["serving"] == .bool(false) }
         }
         guard lost.count > self.voters.count - Inventory.quorum(voters: self.voters.count),
-            !reports.contains(where: { $0.facts["serving"] == .bool(true) }),
+            !reports.contains(where: {
+                $0.target.map(self.voters.contains) != false && $0.facts["serving"] == .bool(true)
+            }),
             !ports.contains(where: { $0.target == self.broker && $0.facts["open"] == .bool(false) })
         else {
             return nil

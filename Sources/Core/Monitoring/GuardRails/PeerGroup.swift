@@ -15,7 +15,9 @@ enum PeerGroup: Hashable, Sendable {
     case computed(Inventory)
 
     init(of plan: Plan, parameters: [String: Fact], in inventory: Inventory) {
-        let isComputed = plan.selections.contains { $0.computedNodes?.isEmpty == false || $0.datacenter != nil }
+        let isComputed = plan.selections.contains {
+            $0.computedNodes?.isEmpty == false || $0.datacenter != nil || $0.cluster != nil
+        }
         self = isComputed ? .computed(inventory) : .fixed(Self.nodes(of: plan, parameters, inventory))
     }
 
@@ -36,7 +38,11 @@ enum PeerGroup: Hashable, Sendable {
         let named = naming.selectedNodes(parameters: parameters, in: inventory)
         let roles = Set(named.flatMap { inventory[$0]?.roles ?? [] })
         let isAnybody = own.isEmpty || !naming.selections.isEmpty && roles.isEmpty
-        let others = inventory.nodes.filter { $0.monitor != nil && (isAnybody || !roles.isDisjoint(with: $0.roles)) }
+        let clusters = Set(own.map { inventory[$0]?.cluster })
+        let others = inventory.nodes.filter { node in
+            node.monitor != nil
+                && (isAnybody || clusters.contains(node.cluster) && !roles.isDisjoint(with: node.roles))
+        }
         return own.union(others.map(\.name))
     }
 }

@@ -21,7 +21,9 @@ package struct QuorumMargin: Hashable, Sendable {
     /// The margins of the quorums in which the target votes.
     package static func all(taking target: Node, in inventory: Inventory) -> [QuorumMargin] {
         inventory.quorums(of: target)
-            .map { Self(role: $0, target: target.name, voters: inventory.voters(of: $0).map(\.name)) }
+            .map {
+                Self(role: $0, target: target.name, voters: inventory.cluster(of: target).voters(of: $0).map(\.name))
+            }
             .filter { $0.voters.count >= Self.minimumCount }
     }
 

@@ -162,21 +162,30 @@ package struct Freeze: Hashable, Sendable, Codable {
     package var by: PersonName
     package var because: String
     package var since: Instant
+    /// The name of the frozen cluster, or `nil` if the freeze applies to all.
+    package var cluster: String?
 
-    package init(by: PersonName, because: String, since: Instant) {
+    package init(by: PersonName, because: String, since: Instant, cluster: String? = nil) {
+        self.cluster = cluster
         self.by = by
         self.because = because
         self.since = since
     }
 
     package var text: String {
-        "frozen by \(self.by): \(self.because)"
+        "frozen by \(self.by)\(self.cluster.map { " for cluster \($0)" } ?? ""): \(self.because)"
+    }
+
+    /// The command that lifts the freeze.
+    package var remedy: String {
+        "selfheal unfreeze\(self.cluster.map { " --cluster \($0)" } ?? "")"
     }
 
     private enum CodingKeys: String, CodingKey {
         case by = "by"
         case because = "because"
         case since = "since"
+        case cluster = "cluster"
     }
 }
 

@@ -108,6 +108,9 @@ extension MonitorMachine {
             return
         }
         self.wasConnectivitySuspect = isConnectivitySuspect
+        guard !self.isPassive else {
+            return
+        }
         if isConnectivitySuspect {
             let unseen = self.health.count(.unknown)
             self.effects.append(.note(.blind(unseen: unseen, of: self.schedule.nodes.count)))

@@ -36,7 +36,9 @@ extension MonitorMachine {
             },
             health: self.health,
             maintenance: Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset),
-            watched: self.schedule.nodes.count
+            watched: self.schedule.nodes.count,
+            inventory: self.inventory,
+            lockConflicts: self.lockConflicts
         )
     }
 }

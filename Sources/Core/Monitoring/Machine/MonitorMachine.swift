@@ -63,6 +63,10 @@ package struct MonitorMachine: Hashable, Sendable {
     /// The time of the last planned-run notification for each runbook in observe mode.
     var plannedAt: [String: Instant] = [:]
     var wasConnectivitySuspect = false
+    /// Whether other monitors probe its nodes and report on their health, and it only evaluates triggers.
+    package var isPassive = false
+    /// The reason that a runbook's locks are unavailable, by runbook, which covers the runs of other monitors.
+    package var lockConflicts: [String: String] = [:]
     var rateLimiter = NotificationRateLimiter()
     package private(set) var now = Instant(milliseconds: 0)
     /// The time at which `clockReached` is due, or `nil` before the first event.
@@ -197,7 +201,7 @@ package struct MonitorMachine: Hashable, Sendable {
     /// Computes the next wake-up once per event, because a computed property would make callers copy the machine.
     private mutating func updateWakeTime() {
         var soonest = Soonest()
-        soonest.add(self.schedule.wakeAt)
+        soonest.add(self.isPassive ? nil : self.schedule.wakeAt)
         soonest.add(self.timetable.wakeAt)
         soonest.add(self.heartbeatAt)
         for index in self.runbooks.indices {
@@ -325,7 +329,9 @@ package struct MonitorMachine: Hashable, Sendable {
         self.expireAlerts()
         self.judge()
         self.notifyOfUnknownTriggers()
-        self.schedule.addDueProbes(to: &self.effects, at: self.now)
+        if !self.isPassive {
+            self.schedule.addDueProbes(to: &self.effects, at: self.now)
+        }
         self.updateWakeTime()
         defer { self.effects = [] }
         return self.effects
@@ -345,7 +351,7 @@ package struct MonitorMachine: Hashable, Sendable {
         }
         self.keepTime()
         if !self.flaps.flapping.isEmpty {
-            for node in self.flaps.settled(at: self.now, self.settings) {
+            for node in self.flaps.settled(at: self.now, self.settings) where !self.isPassive {
                 self.effects.append(.note(.steady(node)))
             }
         }
@@ -364,6 +370,9 @@ package struct MonitorMachine: Hashable, Sendable {
         self.clockOffset = offset
         self.timetable.clockWasSet(ahead: offset, at: self.now)
         self.keepTime()
+        guard !self.isPassive else {
+            return
+        }
         self.notify(
             .warning,
             nil,
@@ -381,6 +390,9 @@ package struct MonitorMachine: Hashable, Sendable {
             return
         }
         self.heartbeatAt = self.now + pause
+        guard !self.isPassive else {
+            return
+        }
         let counts = HealthModel.Health.allCases.map { "\(self.health.count($0)) \($0.rawValue)" }.joined(
             separator: ", "
         )
@@ -442,6 +454,10 @@ package struct MonitorMachine: Hashable, Sendable {
     }
 
     private mutating func hasChanged(_ change: HealthModel.Health, of node: NodeName, _ facts: [String: Fact]) {
+        guard !self.isPassive else {
+            _ = self.flaps.changed(node, at: self.now, self.settings)
+            return
+        }
         self.effects.append(.note(.health(node, change, problem: HealthModel.reason(in: facts))))
         if self.flaps.changed(node, at: self.now, self.settings), let text = self.flaps.text(node, self.settings) {
             self.effects.append(.note(.flapping(node, text)))

@@ -352,15 +352,20 @@ struct RunContext: Hashable, Sendable {
         self.selections = self.resolve(self.plan.selections)
     }
 
+    func scope(of selection: Selection) -> ClusterScope {
+        self.inventory.scope(ofCluster: selection.cluster.map { self.text(of: $0) }, role: selection.role)
+    }
+
     func resolve(_ selections: [Selection]) -> [ResolvedSelection] {
         selections.map { selection in
             let datacenter = selection.datacenter.map { self.text(of: $0) }
             let named = selection.nodes.map { $0 + (selection.computedNodes ?? []).map { NodeName(self.text(of: $0)) } }
+            let scope = self.scope(of: selection)
             let nodes = self.inventory.nodes
             let places = nodes.indices.filter { place in
                 (selection.role.map { nodes[place].roles.contains($0) } ?? true)
                     && (datacenter.map { nodes[place].datacenter == $0 } ?? true)
-                    && (named?.contains(nodes[place].name) ?? true)
+                    && (named?.contains(nodes[place].name) ?? true) && scope.contains(nodes[place])
             }
             return ResolvedSelection(
                 name: selection.name,

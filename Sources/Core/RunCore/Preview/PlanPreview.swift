@@ -43,6 +43,11 @@ package struct PlanPreview: Sendable {
         self.context.unknownNodes(selectedBy: selection.name)
     }
 
+    /// The value of a selection's `cluster` key and its meaning, or `nil` if it has none or the value is not known yet.
+    package func cluster(of selection: Selection) -> (name: String, scope: ClusterScope)? {
+        selection.cluster.flatMap { self.context.exactText(of: $0) }.map { ($0, self.context.scope(of: selection)) }
+    }
+
     /// The settings that the runbook's triggers need and the inventory lacks.
     package var triggerNeeds: [UnmetNeed] {
         InventoryNeeds(context: self.context, bounds: self.bounds).unmetByTriggers
@@ -75,7 +80,8 @@ package struct PlanPreview: Sendable {
         self.selections = []
         self.bounds = ListBound(inventory: self.bounds.inventory, names: [:])
         for selection in selections {
-            let templates = (selection.computedNodes ?? []) + [selection.datacenter].compactMap { $0 }
+            let templates =
+                (selection.computedNodes ?? []) + [selection.datacenter, selection.cluster].compactMap { $0 }
             if self.context.frame == nil || templates.allSatisfy({ self.context.exactText(of: $0) != nil }) {
                 let nodes = self.context.nodes(selectedBy: selection.name)
                 self.selections.insert(selection.name)

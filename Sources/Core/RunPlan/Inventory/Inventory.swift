@@ -33,6 +33,12 @@ package struct Inventory: Hashable, Sendable, Codable {
     package var vantage: [NodeName]?
     /// The roles that the configuration declares, sorted by name; `nil` if it declares none.
     package var roles: [RoleTraits]?
+    /// The cluster's name if it is listed under `clusters`; `nil` for the default cluster.
+    package var home: String?
+    /// The settings of each cluster, without their nodes, if ``nodes`` holds the nodes of several clusters.
+    package var members: [Inventory]?
+    /// The vantage nodes that belong to other clusters; `nil` if there are none.
+    package var outsideVantage: [Node]?
 
     package init(clusterName: String, clusterID: String, nodes: [Node], services: [Service]) {
         self.clusterName = clusterName
@@ -94,6 +100,9 @@ package struct Inventory: Hashable, Sendable, Codable {
         case endpoints = "endpoints"
         case vantage = "vantage"
         case roles = "roles"
+        case home = "home"
+        case members = "members"
+        case outsideVantage = "outsideVantage"
     }
 }
 
@@ -117,6 +126,8 @@ package struct Node: Hashable, Sendable, Codable {
     package var monitor: ProbeSpecification?
     /// The configured monitors, which have unique names, or `nil` if none are configured.
     package var monitors: [NodeMonitor]?
+    /// The ``Inventory/home`` of its cluster.
+    package var cluster: String?
 
     package init(name: NodeName, host: String, roles: [String]) {
         self.name = name
@@ -151,6 +162,7 @@ package struct Node: Hashable, Sendable, Codable {
         case services = "services"
         case monitor = "monitor"
         case monitors = "monitors"
+        case cluster = "cluster"
     }
 }
 

@@ -48,10 +48,10 @@ extension Inventory {
     /// Returns the inventory with a placeholder for each cluster that the plan names, for simulations without a
     /// configuration.
     package func withPlaceholderClusters(of plan: Plan) -> Inventory {
+        var copy = self.withPlaceholderMembers
         guard let names = plan.clusters, self.clusters == nil else {
-            return self
+            return copy
         }
-        var copy = self
         copy.clusters = names.map { NamedCluster(key: $0.name, name: $0.name, id: "\($0.name)-id", datacenter: "") }
         return copy
     }

@@ -53,6 +53,8 @@ package struct Selection: Hashable, Sendable, Codable {
     package var name: String
     package var role: String?
     package var datacenter: Template?
+    /// The cluster to select from; `nil` for the run's own.
+    package var cluster: Template?
     /// The literal node names.
     ///
     /// Names from parameters are in `computedNodes`.
@@ -63,12 +65,14 @@ package struct Selection: Hashable, Sendable, Codable {
         name: String,
         role: String? = nil,
         datacenter: Template? = nil,
+        cluster: Template? = nil,
         nodes: [NodeName]? = nil,
         computedNodes: [Template]? = nil
     ) {
         self.name = name
         self.role = role
         self.datacenter = datacenter
+        self.cluster = cluster
         self.nodes = nodes
         self.computedNodes = computedNodes
     }
@@ -77,6 +81,7 @@ package struct Selection: Hashable, Sendable, Codable {
         case name = "name"
         case role = "role"
         case datacenter = "datacenter"
+        case cluster = "cluster"
         case nodes = "nodes"
         case computedNodes = "computedNodes"
     }

@@ -227,7 +227,7 @@ package struct RunbookCompiler {
 
     private mutating func selection(_ syntax: SelectionSyntax) -> Selection {
         let isEmpty = syntax.role == nil && syntax.nodes?.isEmpty ?? true && syntax.datacenter == nil
-        if isEmpty, !syntax.isIncomplete {
+        if isEmpty, syntax.cluster == nil, !syntax.isIncomplete {
             self.report(.emptySelection(syntax.name.value, at: syntax.name.span))
         }
         let datacenter = syntax.datacenter.flatMap { template in
@@ -243,6 +243,7 @@ package struct RunbookCompiler {
             name: syntax.name.value,
             role: syntax.role?.value,
             datacenter: datacenter,
+            cluster: syntax.cluster.flatMap { self.template($0, in: self.environment.parametersOnly) },
             nodes: templates?.compactMap { $0.cel.soleLiteral.map { NodeName($0) } },
             computedNodes: computed.isEmpty ? nil : computed
         )

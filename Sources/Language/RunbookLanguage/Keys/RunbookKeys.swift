@@ -106,9 +106,14 @@ extension KeyTable {
         [
             Key("role", .text, "Selects the nodes with this role, such as zookeeper or kafka_broker."),
             Key("datacenter", .text, "Selects the nodes in this datacenter. It can use ${{ parameters.NAME }}."),
+            Key(
+                "cluster",
+                .text,
+                "Selects from this cluster or datacenter instead of the run's own cluster; '*' for all. It can use ${{ parameters.NAME }}."
+            ),
             Key("nodes", .texts, "Selects nodes by name. It can use ${{ parameters.NAME }}."),
         ],
-        rules: [.atLeastOne(["role", "datacenter", "nodes"])]
+        rules: [.atLeastOne(["role", "datacenter", "cluster", "nodes"])]
     )
 
     static let lock = KeyTable(

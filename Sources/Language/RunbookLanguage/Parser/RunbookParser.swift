@@ -156,6 +156,7 @@ package struct RunbookParser {
             name: name,
             role: reader.text("role"),
             datacenter: reader.template("datacenter"),
+            cluster: reader.template("cluster"),
             nodes: reader.someTemplates("nodes")
         )
         selection.isIncomplete = !reader.unknownKeys.isEmpty || self.sink.diagnostics.count > before

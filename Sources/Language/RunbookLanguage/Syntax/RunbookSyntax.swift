@@ -61,6 +61,7 @@ package struct SelectionSyntax: Sendable {
     package var name: Spanned<String>
     package var role: Spanned<String>?
     package var datacenter: TemplateSyntax?
+    package var cluster: TemplateSyntax?
     package var nodes: [TemplateSyntax]?
     /// Whether it had an error, which has been reported.
     package var isIncomplete = false

@@ -127,7 +127,7 @@ extension Diagnostic {
             )
         }
         let keys = Set((root.mapping ?? []).map(\.key.text))
-        let isOurs = keys.contains("cluster")
+        let isOurs = keys.contains("cluster") || keys.contains("clusters") && !keys.contains("apiVersion")
         let found: (what: String, key: String, help: String)? =
             if keys.isSuperset(of: ["apiVersion", "kind"]) {
                 (

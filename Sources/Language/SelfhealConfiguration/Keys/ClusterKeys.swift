@@ -17,9 +17,12 @@ extension KeyTable {
                 aliases: ["cluster_id"],
                 "The value of /cluster/id in ZooKeeper. Recovery runbooks use it to check that they restored the right data."
             ),
-            Key("zookeeper_chroot", .text, "The path at the end of Kafka's zookeeper.connect, such as /kafka."),
-        ] + NodeList.all.map { Key($0.key, .list(.table(.node)), $0.description) }
+        ] + nodeKeys
     )
+
+    private static let nodeKeys: [Key] =
+        [Key("zookeeper_chroot", .text, "The path at the end of Kafka's zookeeper.connect, such as /kafka.")]
+        + NodeList.all.map { Key($0.key, .list(.table(.node)), $0.description) }
 
     static let node = KeyTable(
         "node",
@@ -58,8 +61,11 @@ extension KeyTable {
         [
             Key("name", .identifier, "The cluster's name. Defaults to its key under 'clusters'."),
             Key("id", .text, aliases: ["cluster_id"], "The Kafka cluster id."),
-            Key("datacenter", .text, "The cluster's datacenter."),
-        ]
+            Key("datacenter", .text, "The cluster's datacenter, which is the default for its nodes."),
+            Key("kafka", .table(.kafka), "TLS and SASL for this cluster, in place of the top-level 'kafka'."),
+            Key("ssh", .table(.ssh), "The default SSH settings of its nodes, in place of the top-level 'ssh'."),
+            Key("services", .services, "Service commands of its nodes. They override the top-level 'services'."),
+        ] + nodeKeys
     )
 
     static let service = KeyTable(

@@ -12,8 +12,9 @@ extension EffectiveConfiguration {
         self.root.add(.scalar(.string(configuration.inventory.clusterName), .default), at: ["cluster", "name"])
         self.addDefaults(SelfhealConfiguration.keys.values(of: configuration), at: [])
         self.addConsequences(of: configuration)
-        for list in NodeList.all {
-            self.root.changeElements(at: ["cluster", list.key]) { node in
+        let paths = [["cluster"]] + (configuration.inventory.clusters ?? []).map { ["clusters", $0.key] }
+        for (path, list) in paths.flatMap({ path in NodeList.all.map { (path, $0) } }) {
+            self.root.changeElements(at: (path + [list.key])[...]) { node in
                 if let port = list.defaultPort, node["ports"]?[list.portName] == nil {
                     node.add(.scalar(port.settingJSON, .default), at: ["port"])
                 }

@@ -90,6 +90,7 @@ struct EnvironmentExpansion {
         skipping skipped: Set<String>,
         keeping kept: Set<String> = [],
         isMonitor: Bool = false,
+        hasClusterNames: Bool = false,
         within: (_ section: String) -> Set<String> = { _ in [] }
     ) -> YAMLNode {
         var node = node
@@ -104,6 +105,10 @@ struct EnvironmentExpansion {
                     guard !skipped.contains(pair.key.text) else {
                         return pair
                     }
+                    // A cluster may be named like a section.
+                    guard !hasClusterNames else {
+                        return YAMLPair(key: pair.key, value: self.expand(pair.value, skipping: []))
+                    }
                     // Only the location of these secrets is kept, so their references are not expanded.
                     guard pair.key.text != "passphrase", !kept.contains(pair.key.text) else {
                         self.noteReference(in: pair.value)
@@ -116,7 +121,8 @@ struct EnvironmentExpansion {
                         pair.value,
                         skipping: within(pair.key.text),
                         keeping: isHeaders ? [] : kept.union(secrets),
-                        isMonitor: ["monitor", "monitors", "methods"].contains(pair.key.text)
+                        isMonitor: ["monitor", "monitors", "methods"].contains(pair.key.text),
+                        hasClusterNames: pair.key.text == "clusters" && kept.isEmpty && !isMonitor
                     )
                     return YAMLPair(key: pair.key, value: value)
                 }

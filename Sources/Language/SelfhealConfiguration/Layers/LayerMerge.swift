@@ -21,11 +21,11 @@ struct LayerMerge {
     /// Whether `null` is allowed for a key that the lower layer lacks.
     var allowsRemovingAbsentKeys = false
 
-    /// Lists whose elements have names.
-    private static let namedLists: Set<[String]> = [
-        ["cluster", "kafka_brokers"], ["cluster", "kraft_controllers"], ["cluster", "nodes"],
-        ["cluster", "zookeeper_nodes"], ["people"],
-    ]
+    /// Whether the elements of the list at this path have names.
+    private static func isNamedList(_ path: [String]) -> Bool {
+        let isInCluster = path.count == 2 && path[0] == "cluster" || path.count == 3 && path[0] == "clusters"
+        return path == ["people"] || isInCluster && NodeList.all.contains { $0.key == path.last }
+    }
 
     /// Groups of keys that give the same setting: the aliases, and the keys with another unit.
     private static let synonyms: [[String]] =
@@ -41,10 +41,10 @@ struct LayerMerge {
         switch (lower.kind, upper.kind) {
         case (.mapping(let below), .mapping(let above)):
             return YAMLNode(kind: .mapping(self.merge(below, above, at: path)), span: lower.span, alias: lower.alias)
-        case (.sequence(let below), .sequence(let above)) where Self.namedLists.contains(path):
+        case (.sequence(let below), .sequence(let above)) where Self.isNamedList(path):
             let changes = above.map { ($0, Self.name(of: $0)) }
             return YAMLNode(kind: .sequence(self.merge(below, changes, at: path)), span: lower.span)
-        case (.sequence(let below), .mapping(let above)) where Self.namedLists.contains(path):
+        case (.sequence(let below), .mapping(let above)) where Self.isNamedList(path):
             return YAMLNode(kind: .sequence(self.change(below, above, at: path)), span: lower.span)
         case (.mapping, _), (.sequence, _), (.scalar, _): return upper
         }

@@ -38,13 +38,32 @@ private struct PlacedNode {
     var ports: [Spanned<Int>] = []
 }
 
+/// The names and addresses of the nodes of all clusters that have been read.
+final class KnownNodes {
+    var names: [NodeName: SourceSpan] = [:]
+    var addresses: [String: SourceSpan] = [:]
+}
+
 extension ConfigurationReader {
+    private static let nodesHelp =
+        "list the nodes under 'zookeeper_nodes:', 'kafka_brokers:', 'kraft_controllers:' or 'nodes:'"
+
     func cluster(_ node: YAMLNode, _ access: DefaultAccess) -> Inventory? {
-        let help = "list the nodes under 'zookeeper_nodes:', 'kafka_brokers:', 'kraft_controllers:' or 'nodes:'"
+        let help = Self.nodesHelp
         guard var reader = MappingReader(node, what: "'cluster'", keys: .cluster, sink: self.sink, help: help) else {
             return nil
         }
         let name = reader.text("name").flatMap { self.name($0, "cluster") }
+        return self.cluster(named: name?.value ?? reader.table.defaultValue(of: "name"), node, &reader, access)
+    }
+
+    /// Reads the keys that `cluster` and the entries of `clusters` share, and finishes the reader.
+    func cluster(
+        named name: String,
+        _ node: YAMLNode,
+        _ reader: inout MappingReader,
+        _ access: DefaultAccess
+    ) -> Inventory {
         let id = reader.text("id")
         let chroot = self.zookeeperChroot(&reader)
         var placed: [PlacedNode] = []
@@ -63,11 +82,11 @@ extension ConfigurationReader {
         // Local commands and requests need no nodes, but an empty list of brokers or members is a mistake.
         let expectsNodes = NodeList.all.contains { $0.role != nil && node[$0.key] != nil }
         if placed.isEmpty, expectsNodes, !self.sink.diagnostics.hasErrors {
-            self.sink.report(.noNodes(at: reader.span, help: help))
+            self.sink.report(.noNodes(at: reader.span, help: Self.nodesHelp))
         }
         self.checkNodesAreDistinct(placed)
         var inventory = Inventory(
-            clusterName: name?.value ?? reader.table.defaultValue(of: "name"),
+            clusterName: name,
             clusterID: id?.value ?? "",
             nodes: self.withJumps(placed.map(\.node), access),
             services: []
@@ -218,18 +237,18 @@ extension ConfigurationReader {
     // MARK: All nodes
 
     /// Reports nodes that share a name, an address or an id, which Selfheal or the cluster would confuse.
+    ///
+    /// Names and addresses must differ between clusters too, but each cluster has its own ids.
     private func checkNodesAreDistinct(_ nodes: [PlacedNode]) {
-        var names: [NodeName: SourceSpan] = [:]
-        var addresses: [String: SourceSpan] = [:]
         var ids: [String: SourceSpan] = [:]
         for placed in nodes {
             let node = placed.node
-            if let first = names.updateValue(placed.span, forKey: node.name) {
+            if let first = self.knownNodes.names.updateValue(placed.span, forKey: node.name) {
                 self.sink.report(.duplicateNode(node.name.text, at: placed.span, first: first))
             }
             for port in placed.ports {
                 let address = "\(node.host):\(port.value)"
-                if let first = addresses.updateValue(port.span, forKey: address) {
+                if let first = self.knownNodes.addresses.updateValue(port.span, forKey: address) {
                     self.sink.report(.duplicateAddress(address, at: port.span, first: first))
                 }
             }

@@ -2,12 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// Reads the site values for runbooks: `settings.NAME`, `clusters.NAME` and parameter defaults.
+/// Reads the site values for runbooks: `settings.NAME` and parameter defaults.
 extension ConfigurationReader {
     func givenSettings(_ reader: inout MappingReader) -> [GivenSetting] {
         let pairs = reader.named("settings", "a mapping of names to values") ?? []
@@ -42,27 +41,5 @@ extension ConfigurationReader {
                 }
             }
         }
-    }
-
-    /// Returns `nil` if there are none, so that such bindings keep their digests.
-    func otherClusters(_ reader: inout MappingReader) -> [NamedCluster]? {
-        let pairs = reader.named("clusters", "a mapping of names to clusters") ?? []
-        let clusters = pairs.compactMap { pair -> NamedCluster? in
-            let what = "cluster '\(pair.name.value)'"
-            let help = "write \(pair.name.value): { id: THE_CLUSTERS_ID }"
-            guard let key = self.name(pair.name, "cluster"),
-                let inner = MappingReader(pair.value, what: what, keys: .otherCluster, sink: self.sink, help: help)
-            else {
-                return nil
-            }
-            defer { inner.finish() }
-            return NamedCluster(
-                key: key.value,
-                name: inner.text("name").flatMap { self.name($0, "cluster") }?.value ?? key.value,
-                id: inner.text("id")?.value ?? "",
-                datacenter: inner.text("datacenter")?.value ?? ""
-            )
-        }
-        return clusters.isEmpty ? nil : clusters.sorted { $0.key < $1.key }
     }
 }

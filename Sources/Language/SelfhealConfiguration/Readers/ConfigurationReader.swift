@@ -18,6 +18,7 @@ struct ConfigurationReader {
     let channelsLeftOut: [String]
     /// The nodes' requested jump hosts, collected until all hosts are known.
     let wanted = JumpRequests()
+    let knownNodes = KnownNodes()
     let ownMonitors = OwnMonitors()
     let windowNaming = WindowNaming()
 
@@ -39,16 +40,12 @@ struct ConfigurationReader {
         }
         self.skip(UnsupportedKeys.root, &reader)
         let environment = reader.text("environment")
-        let access = reader.take("ssh").flatMap(self.defaultAccess) ?? DefaultAccess()
-        let services = reader.named("services", "a mapping of services to commands")?.compactMap(self.service) ?? []
-        var cluster = reader.require("cluster", because: help).flatMap { self.cluster($0, access) }
-        cluster?.services = services
-        cluster?.clusters = self.otherClusters(&reader)
-        cluster?.kafka = reader.take("kafka").flatMap(self.kafka)
-        cluster?.kubernetes = reader.take("kubernetes").flatMap(self.kubernetes)
-        let endpoints = self.endpoints(&reader)
-        cluster?.endpoints = endpoints
-        self.checkThatProductionHasBrokers(root, environment)
+        let clusters = self.clusters(&reader, missing: help)
+        // Monitors, roles and vantage nodes are checked against the nodes of all clusters.
+        var cluster = clusters.map { $0[0].spanning($0) }
+        for entry in [root["cluster"]] + (root["clusters"]?.mapping ?? []).map(\.value) {
+            self.checkThatProductionHasBrokers(entry, environment)
+        }
 
         var site = SelfhealConfiguration()
         site.storeDirectory = self.directories.resolve(site.storeDirectory)
@@ -69,14 +66,18 @@ struct ConfigurationReader {
         }
         let vantage = self.checked(monitoring.vantage, cluster)
         cluster?.vantage = vantage
-        site.inventory = self.withRoles(reader, cluster ?? site.inventory, monitoring.monitors, site.watch)
+        let all = self.withRoles(reader, cluster ?? site.inventory, monitoring.monitors, site.watch)
+        site.clusters = self.distribute(all, over: clusters ?? [site.inventory])
         reader.section("logging") { section, _ in self.skip(["audit"], &section) }
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site)
         self.metrics(&reader, &site.http)
         self.recovery(&reader, &site, &load)
         self.datacenters(&reader, &site)
-        site.watch.load = self.loadRule(load, site.inventory)
+        site.watch.load = self.loadRule(load, site.inventory.nodes.isEmpty ? all : site.inventory)
+        for cluster in site.clusters where site.hasSeveralClusters {
+            site.loadRules[cluster.clusterName] = self.loadRule(load, cluster.nodes.isEmpty ? all : cluster)
+        }
         reader.finish()
         return site
     }
@@ -85,8 +86,8 @@ struct ConfigurationReader {
     private static let brokersInProduction = 3
 
     /// Checks the broker count of a production cluster, including brokers that could not be read.
-    private func checkThatProductionHasBrokers(_ root: YAMLNode, _ environment: Spanned<String>?) {
-        guard let environment, environment.value == "production", let pair = root["cluster"]?.pair("kafka_brokers"),
+    private func checkThatProductionHasBrokers(_ cluster: YAMLNode?, _ environment: Spanned<String>?) {
+        guard let environment, environment.value == "production", let pair = cluster?.pair("kafka_brokers"),
             let brokers = pair.value.sequence, brokers.count < Self.brokersInProduction
         else {
             return
@@ -126,17 +127,21 @@ struct ConfigurationReader {
     private func security(_ root: inout MappingReader, _ site: inout SelfhealConfiguration) {
         root.section("security") { security, _ in
             self.skip(UnsupportedKeys.security, &security)
-            let kafka = site.inventory.kafka
             security.section("ssl") { ssl, _ in
                 let reason = "to trust your own CA, set 'kafka: { tls: { ca_file: … } }'"
                 self.expect("verify_certificates", is: true, &ssl, because: reason)
                 if ssl.flag("enabled") {
-                    site.inventory.kafka = kafka ?? KafkaAccess()
-                    site.inventory.kafka?.encryption = kafka?.encryption ?? .init()
+                    site.clusters = site.clusters.map { cluster in
+                        var (cluster, kafka) = (cluster, cluster.kafka ?? KafkaAccess())
+                        kafka.encryption = kafka.encryption ?? .init()
+                        cluster.kafka = kafka
+                        return cluster
+                    }
                 }
             }
             security.section("sasl") { sasl, key in
-                if sasl.flag("enabled"), kafka?.login == nil {
+                let asked = site.clusters.filter { !site.hasSeveralClusters || !$0.voters(of: .kafkaBroker).isEmpty }
+                if sasl.flag("enabled"), asked.contains(where: { $0.kafka?.login == nil }) {
                     let remedy = "add 'kafka: { sasl: { mechanism: SCRAM-SHA-512, user: …, password: … } }'"
                     self.sink.report(.lacking("a user and a password", for: key, help: remedy))
                 }

@@ -81,6 +81,11 @@ struct SecretExtraction {
         guard let section = keys.first, let key = keys.last else {
             return []
         }
+        if section == "clusters", keys.count > 2 {
+            // An entry has the keys of `cluster`, and its own `services`.
+            let inner = (keys[2] == "services" ? [] : ["cluster"]) + keys.dropFirst(2)
+            return self.ranges(in: scalar, at: inner, isSecret: isSecret)
+        }
         var finder: SecretFinder {
             SecretFinder(scalar.text, substitutions: self.substitutions[scalar.span] ?? [], known: self.secretVariables)
         }

@@ -3,6 +3,9 @@
 
 import Monitoring
 import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
 import Synchronization
 
 /// The runbooks that triggers may currently start, which change when the configuration is reloaded.
@@ -11,7 +14,14 @@ final class CurrentRunbooks: Sendable {
         var watched: [WatchedRunbook]
         var sources: [String: String]
 
-        init(_ runbooks: [Daemon.Runbook], _ inventory: Inventory, _ settings: MonitorSettings) {
+        var homes: [String?]
+        var locks: [String: [PlanLock]] = [:]
+        var router: AlertRouter?
+
+        init(_ all: [Daemon.Runbook], _ configuration: SelfhealConfiguration, _ scope: MonitorScope) {
+            let (inventory, settings) = (configuration.inventory, configuration.watch)
+            let runbooks = all.filter { $0.scope == scope }
+            self.homes = [scope.home]
             self.watched = runbooks.map { runbook in
                 var watched = WatchedRunbook(
                     plan: runbook.plan,
@@ -23,18 +33,48 @@ final class CurrentRunbooks: Sendable {
                 return watched
             }
             self.sources = Dictionary(runbooks.map { ($0.plan.runbook, $0.source) }) { first, _ in first }
+            guard configuration.hasSeveralClusters else {
+                return
+            }
+            self.router = scope == .main ? AlertRouter(configuration.clusters) : nil
+            for runbook in runbooks {
+                let binding = RunBinding(
+                    run: "watched",
+                    plan: runbook.plan,
+                    parameters: runbook.parameters,
+                    inventory: inventory,
+                    requestedBy: Engine.daemonName
+                )
+                self.locks[runbook.plan.runbook] = runbook.plan.locks.isEmpty ? nil : binding.clusterLocks
+                self.homes += RunClusters(of: binding).homes.filter { !self.homes.contains($0) }
+            }
         }
     }
 
     private let state: Mutex<State>
 
-    init(_ runbooks: [Daemon.Runbook], _ inventory: Inventory, _ settings: MonitorSettings) {
-        self.state = Mutex(State(runbooks, inventory, settings))
+    init(_ runbooks: [Daemon.Runbook], _ configuration: SelfhealConfiguration, _ scope: MonitorScope) {
+        self.state = Mutex(State(runbooks, configuration, scope))
     }
 
-    func change(_ runbooks: [Daemon.Runbook], _ inventory: Inventory, _ settings: MonitorSettings) {
-        let state = State(runbooks, inventory, settings)
+    func change(_ runbooks: [Daemon.Runbook], _ configuration: SelfhealConfiguration, _ scope: MonitorScope) {
+        let state = State(runbooks, configuration, scope)
         self.state.withLock { $0 = state }
+    }
+
+    /// The homes of the clusters that the runbooks select from with their default parameters.
+    var homes: [String?] {
+        self.state.withLock { $0.homes }
+    }
+
+    /// The stored locks of each runbook; empty if there is only one cluster.
+    var locks: [String: [PlanLock]] {
+        self.state.withLock { $0.locks }
+    }
+
+    /// The router of alerts, which only the default cluster's monitor has, and only if there are several clusters.
+    var router: AlertRouter? {
+        self.state.withLock { $0.router }
     }
 
     var watched: [WatchedRunbook] {

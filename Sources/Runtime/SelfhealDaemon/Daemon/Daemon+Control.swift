@@ -12,7 +12,7 @@ extension Daemon {
     func listen() {
         let inbox = self.inbox
         let clock = self.engine.clock
-        self.engine.attach(
+        var monitor =
             AttachedDaemon(
                 explain: { runbook in
                     await withCheckedContinuation { asker in
@@ -45,6 +45,7 @@ extension Daemon {
                     if case .enqueued = inbox.yield(.hand(run)) { true } else { false }
                 }
             )
-        )
+        monitor.homes = { [current = self.current] in current.homes }
+        self.engine.attach(monitor, as: self.scope)
     }
 }

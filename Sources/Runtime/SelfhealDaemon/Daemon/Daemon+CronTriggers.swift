@@ -17,7 +17,10 @@ extension Daemon {
         defer { self.daemonHealth.update { $0.timesArriving -= 1 } }
         for attempt in 1...Self.acceptAttempts {
             do {
-                let taken = try await self.engine.take(runRequests.map { (runbook: $0.runbook, alert: $0.alert) })
+                let taken = try await self.engine.take(
+                    runRequests.map { (runbook: $0.runbook, alert: $0.alert) },
+                    in: self.scope
+                )
                 self.daemonHealth.update { $0.arriving -= runRequests.count - taken.count }
                 if !taken.isEmpty {
                     self.inbox.yield(.event(.alerted(taken, at: self.now)))
@@ -55,7 +58,7 @@ extension Daemon {
         mark.decisions = decisions
         for (runbook, latest) in decisions.sorted(by: { $0.key < $1.key }) where latest != known[runbook] {
             do {
-                try await self.engine.setDecisions(latest, on: runbook)
+                try await self.engine.setDecisions(latest, on: runbook, in: self.scope)
             } catch {
                 let reason = EngineError(describing: error).message
                 self.log(.error, "store", "cannot store the decision on '\(runbook)': \(reason)")
@@ -69,7 +72,7 @@ extension Daemon {
         if reading.conditions != mark.conditions, reading.timesHandled > Instant(milliseconds: 0) {
             mark.conditions = reading.conditions
             do {
-                try await self.engine.setConditions(reading.conditions)
+                try await self.engine.setConditions(reading.conditions, in: self.scope)
             } catch {
                 let reason = EngineError(describing: error).message
                 self.log(.error, "store", "cannot store the state of the trigger conditions: \(reason)")
@@ -84,7 +87,7 @@ extension Daemon {
         mark.isMissing = false
         mark.last = .now
         do {
-            try await self.engine.setWatchedUntil(reading.timesHandled)
+            try await self.engine.setWatchedUntil(reading.timesHandled, in: self.scope)
         } catch {
             let reason = EngineError(describing: error).message
             self.log(.error, "store", "cannot store the time of the last schedule check: \(reason)")

@@ -110,6 +110,8 @@ extension Daemon {
     func deliver(_ notice: MonitorNotice) async {
         self.metrics.notified()
         let channels = self.engine.configuration.watch.channels
+        var notice = notice
+        notice.message = self.labelled(notice.message)
         let failures = await self.engine.announce(notice, on: channels)
         self.record(failures)
         self.report(failures, of: "A notification from the daemon", on: "daemon", runbook: notice.runbook)

@@ -13,7 +13,7 @@ import SelfhealEngine
 extension Daemon {
     func readLoad() async {
         while !Task.isCancelled {
-            let settings = self.engine.configuration.watch
+            let settings = self.configuration.watch
             if let rule = settings.load {
                 var answers: [String: LoadReading.Answer] = [:]
                 for query in rule.queries {
@@ -29,7 +29,7 @@ extension Daemon {
     private func ask(_ query: String, _ rule: LoadRule, _ timeout: Milliseconds) async -> LoadReading.Answer {
         let question = ProbeRequest.Question.generic(ProbeCall(.prometheus, ["url": rule.url, "query": query]))
         let order = ProbeRequest(question: question, targets: [], timeout: timeout)
-        let inventory = self.engine.configuration.inventory
+        let inventory = self.configuration.inventory
         let facts = await self.engine.probes.probe(order, in: inventory).first?.facts ?? [:]
         if case .double(let value) = facts["value"], !value.isNaN {
             return .number(value)

@@ -20,14 +20,14 @@ extension Daemon {
         let person = manualRuns.binding.requestedBy
         do {
             try await self.engine.create(manualRuns.binding, source: manualRuns.source)
-            let freeze = try await self.engine.freeze()
+            let freeze = try await self.engine.freeze(of: RunClusters(of: manualRuns.binding).homes)
             self.log(
                 .warning,
                 "run_began",
                 "run \(run) of '\(runbook)' started, requested by \(person)",
                 self.about(run.text)
             )
-            manualRuns.follower.began(manualRuns.binding, freeze: freeze?.text)
+            manualRuns.follower.began(manualRuns.binding, freeze: freeze.map { $0.notice(after: $0.text) })
         } catch {
             let reason = EngineError(describing: error).message
             self.log(.error, "start_failed", "'\(runbook)' could not start for \(person): \(reason)")

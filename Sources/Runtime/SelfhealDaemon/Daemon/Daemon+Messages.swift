@@ -12,7 +12,7 @@ extension Daemon {
         guard let runbook else {
             let names = machine.watchedRunbooks
             return names.isEmpty
-                ? "no runbook is watched"
+                ? nil
                 : (names.map { self.explain(machine, named: $0) } + self.line(of: machine)).joined(separator: "\n")
         }
         guard machine.watchedRunbooks.contains(runbook) else {
@@ -106,6 +106,7 @@ extension Daemon {
     }
 
     func log(_ level: Logger.Level, _ event: String, _ message: String, _ subject: [JSONMember] = []) {
-        self.dependencies.logger.log(level, event: event, message, fields: subject)
+        let cluster = self.label.map { [JSONMember("cluster", .string($0))] } ?? []
+        self.dependencies.logger.log(level, event: event, self.labelled(message), fields: subject + cluster)
     }
 }

@@ -30,7 +30,7 @@ extension Daemon {
     }
 
     var probeSources: ProbeSources {
-        let configuration = self.engine.configuration
+        let configuration = self.configuration
         let own = SharingProber(base: self.engine.monitors, answers: self.answers, settings: configuration.watch)
         return ProbeSources(prober: self.dependencies.monitors ?? own, configuration: configuration)
     }
@@ -55,6 +55,7 @@ extension Daemon {
         let now = self.now
         for (monitor, reports) in self.batcher.take() {
             self.inbox.yield(.event(.healthChecked(reports, by: monitor, at: now)))
+            self.spanningInbox?.yield(.event(.healthChecked(reports, by: monitor, at: now)))
         }
     }
 }

@@ -17,7 +17,7 @@ extension Daemon {
         let name = launch.plan.runbook
         let subject = launch.subject
         let run = self.dependencies.nextRun()
-        let configuration = self.engine.configuration
+        let configuration = self.configuration
         let binding = RunBinding(
             run: run,
             plan: launch.plan,
@@ -105,7 +105,7 @@ extension Daemon {
     }
 
     private func observer(of run: RunID, _ runbook: String) -> GateWatcher {
-        self.metrics.expectRuns(of: runbook)
+        self.metrics.expectRuns(of: runbook, cluster: self.label)
         return GateWatcher(
             base: self.dependencies.observer(run),
             metrics: self.metrics,
@@ -136,13 +136,13 @@ extension Daemon {
     private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome) async {
         let hasActed = await self.engine.hasActed(run, ending: outcome)
         let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
-        self.metrics.ended(runbook, outcome)
+        self.metrics.ended(runbook, outcome, cluster: self.label)
         self.log(.warning, "run_ended", "run \(run) ended as \(outcome.rawValue)", self.about(run.text))
         self.inbox.yield(.event(.runEnded(run, outcome, hasActed: hasActed, hasLeftDoubt: hasLeftDoubt, at: self.now)))
     }
 
     private func stopped(_ run: RunID, of runbook: String, _ reason: EngineError) async {
-        self.metrics.ended(runbook, nil)
+        self.metrics.ended(runbook, nil, cluster: self.label)
         self.log(.error, "run_stopped", "run \(run) was interrupted: \(reason.message)", self.about(run.text))
         self.inbox.yield(.event(.runEnded(run, nil, at: self.now)))
         await self.notify(

@@ -18,6 +18,9 @@ import SystemIO
 /// One task owns the ``MonitorMachine`` and takes events from one inbox. All other work runs in child tasks that end
 /// with an event, so a silent node, a long run or a hung mail server delays nothing else. Runs need no saving at exit:
 /// they are in the store, and the next daemon resumes them from their journals.
+///
+/// With several clusters there is one such value and task for each ``MonitorScope``. That of the default cluster starts
+/// the others, and does the work that concerns the whole daemon.
 package struct Daemon: Sendable {
     package struct Dependencies: Sendable {
         package var logger: Logger
@@ -87,6 +90,8 @@ package struct Daemon: Sendable {
         package var source: String
         /// The reason that it needs approval to start, regardless of its own autonomy.
         package var objection: String?
+        /// The monitor that watches it; a runbook that serves several clusters is listed once for each.
+        package var scope = MonitorScope.main
 
         package init(plan: Plan, parameters: [String: Fact], source: String, objection: String? = nil) {
             self.plan = plan
@@ -107,7 +112,10 @@ package struct Daemon: Sendable {
         case doubted(RunID)
         /// An operator requests this run.
         case hand(ManualRun)
-        case reload(SelfhealConfiguration, [Runbook])
+        /// The engine has a new configuration, and the watched runbooks have been replaced.
+        case reload
+        /// The reason that each runbook's locks are unavailable.
+        case lockConflicts([String: String])
         /// A notice for the daemon's channels, except for those that have just failed.
         case report(MonitorNotice, avoiding: [String])
     }
@@ -117,8 +125,16 @@ package struct Daemon: Sendable {
 
     let engine: Engine
     let dependencies: Dependencies
+    /// The monitor that this value runs.
+    let scope: MonitorScope
+    /// The cluster in its log entries, notifications and metrics; `nil` if there is only one.
+    var label: String?
+    /// The other monitors, which only the value of the default cluster has.
+    private(set) var others: [Daemon] = []
     let inbox: AsyncStream<Input>.Continuation
     private let inputs: AsyncStream<Input>
+    /// The inbox of the monitor of runbooks across clusters, which gets the probe results of all others.
+    let spanningInbox: AsyncStream<Input>.Continuation?
     let daemonHealth = DaemonHealth()
     let metrics: DaemonMetrics
     let current: CurrentRunbooks
@@ -130,14 +146,35 @@ package struct Daemon: Sendable {
     let manualRuns = ManualRunQueue()
 
     package init(engine: Engine, runbooks: [Runbook], dependencies: Dependencies) {
+        let configuration = engine.configuration
+        let metrics = DaemonMetrics(inventory: configuration.spanningInventory)
+        let spanning =
+            configuration.hasSeveralClusters ? Daemon(.spanning, engine, runbooks, dependencies, metrics, nil) : nil
+        self.init(.main, engine, runbooks, dependencies, metrics, spanning?.inbox)
+        self.others =
+            configuration.clusters.dropFirst().map {
+                Daemon(.cluster($0.home), engine, runbooks, dependencies, metrics, spanning?.inbox)
+            } + [spanning].compactMap { $0 }
+    }
+
+    private init(
+        _ scope: MonitorScope,
+        _ engine: Engine,
+        _ runbooks: [Runbook],
+        _ dependencies: Dependencies,
+        _ metrics: DaemonMetrics,
+        _ spanningInbox: AsyncStream<Input>.Continuation?
+    ) {
+        let configuration = engine.configuration.seen(by: scope)
         self.engine = engine
-        let inventory = engine.configuration.inventory
-        let settings = engine.configuration.watch
-        self.metrics = DaemonMetrics(inventory: inventory)
-        self.metrics.expect(runbooks.map(\.plan), in: inventory, channels: engine.configuration.channels.map(\.name))
-        self.current = CurrentRunbooks(runbooks, inventory, settings)
+        self.scope = scope
+        self.label = engine.configuration.label(of: scope)
+        self.metrics = metrics
+        self.current = CurrentRunbooks(runbooks, configuration, scope)
         self.dependencies = dependencies
+        self.spanningInbox = spanningInbox
         (self.inputs, self.inbox) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.inboxLimit))
+        self.expectMetrics(configuration)
     }
 
     /// The time at which the last round of probes completed.
@@ -145,40 +182,43 @@ package struct Daemon: Sendable {
         self.daemonHealth.now.lastRound
     }
 
-    /// Monitors the cluster until the task is cancelled.
+    /// Monitors the clusters until the task is cancelled.
     package func run() async throws {
-        let settings = self.engine.configuration.watch
         try await self.engine.pruneAlerts(olderThan: Self.alertMemory)
         let loss = try await self.engine.compareNodes()
-        let waiting = try await self.engine.waitingAlerts()
-        let plans = self.current.watched.map(\.plan)
-        var machine = MonitorMachine(
-            settings: settings,
-            inventory: self.engine.configuration.inventory,
-            runbooks: self.current.watched,
-            runs: try await self.engine.knownRuns(of: plans),
-            freeze: try await self.engine.freeze(),
-            alerts: waiting,
-            answered: try await self.engine.countedAlerts(for: plans, beside: waiting),
-            zones: SystemZones.book(for: plans, settings),
-            watchedUntil: try await self.engine.watchedUntil()
-        )
-        machine.inherit(try await self.engine.conditions(), at: self.now)
-        machine.history = DecisionHistory(try await self.engine.decisions(on: machine.watchedRunbooks))
-        self.listen()
-        let unfinished = try await self.engine.unfinished()
-        let now = self.now
-        let isFrozen = try await self.engine.freeze() != nil
-        self.daemonHealth.update { reading in
-            reading.handled = now
-            reading.healthChecked = now
-            reading.isFrozen = isFrozen
+        var states: [(monitor: Daemon, machine: MonitorMachine, unfinished: [RunSummary])] = []
+        for monitor in self.monitors {
+            let unfinished = try await self.engine.runs(self.engine.unfinished(), of: monitor.scope)
+            states.append((monitor, try await monitor.restoredMachine(), unfinished))
         }
-        let listener = try await self.openListener(self.httpRoutes)
+        // The engine accepts runs once the default cluster's monitor is attached, so that one comes last.
+        for monitor in self.monitors.reversed() {
+            try await monitor.attach()
+        }
+        let whole = self.unlabelled
+        let listener = try await whole.openListener(self.httpRoutes)
         await withDiscardingTaskGroup { work in
             if let loss {
-                work.addTask { await self.notify(Self.notice(of: loss)) }
+                work.addTask { await whole.notify(Self.notice(of: loss)) }
             }
+            work.addTask { await whole.beat() }
+            work.addTask { await whole.pruneOldRuns() }
+            work.addTask { await self.engine.prepareLocalCommands() }
+            if let listener {
+                work.addTask { await whole.keepListening(listener) }
+            }
+            for state in states.dropFirst() {
+                work.addTask { await state.monitor.monitor(state.machine, resuming: state.unfinished) }
+            }
+            await self.monitor(states[0].machine, resuming: states[0].unfinished)
+            work.cancelAll()
+        }
+    }
+
+    /// Runs one monitor until the task is cancelled.
+    private func monitor(_ restored: MonitorMachine, resuming unfinished: [RunSummary]) async {
+        var machine = restored
+        await withDiscardingTaskGroup { work in
             for summary in unfinished where summary.state != RunState.stopped.rawValue {
                 self.log(
                     .warning,
@@ -188,14 +228,8 @@ package struct Daemon: Sendable {
                 )
                 work.addTask { await self.drive(RunID(summary.id), of: summary.runbook) }
             }
-            work.addTask { await self.beat() }
             work.addTask { await self.daemonHealth.timeOutFirstProbes() }
-            work.addTask { await self.pruneOldRuns() }
             work.addTask { await self.readLoad() }
-            work.addTask { await self.engine.prepareLocalCommands() }
-            if let listener {
-                work.addTask { await self.keepListening(listener) }
-            }
             var alarm = Alarm(inbox: self.inbox, clock: self.engine.clock)
             var probeSources = self.probeSources
             self.inbox.yield(.event(.began(at: self.now)))
@@ -219,13 +253,14 @@ package struct Daemon: Sendable {
                     }
                     alarm.set(machine.wakeAt)
                     self.note(event, machine)
-                case .reload(let configuration, let runbooks):
-                    let effects = await self.reconfigure(&machine, configuration, runbooks)
+                case .reload:
+                    let effects = await self.reconfigure(&machine)
                     probeSources = self.probeSources
                     for effect in effects {
                         self.follow(effect, probeSources, &work)
                     }
                     alarm.set(machine.wakeAt)
+                case .lockConflicts(let conflicts): machine.lockConflicts = conflicts
                 case .report(let notice, let failed): work.addTask { await self.send(notice, avoiding: failed) }
                 case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
@@ -246,11 +281,9 @@ package struct Daemon: Sendable {
         self.engine.configuration.http.map { _ in
             HTTPRoutes(
                 engine: self.engine,
-                current: self.current,
+                monitors: self.monitors,
                 metrics: self.metrics,
-                daemonHealth: self.daemonHealth,
-                send: { [inbox = self.inbox] in inbox.yield(.event($0)) },
-                log: { self.log(.error, $0, $1, $2) },
+                log: { self.unlabelled.log(.error, $0, $1, $2) },
                 report: { self.report($0, on: $1) },
                 nextIdentifier: { [dependencies = self.dependencies] in dependencies.nextRun().text }
             )
@@ -263,10 +296,10 @@ package struct Daemon: Sendable {
     /// Gives the monitor an event every second, and pings the service manager's watchdog when it has been handled.
     private func beat() async {
         let manager = self.dependencies.manager
-        let daemonHealth = self.daemonHealth
+        let monitors = self.monitors
         var isReady = false
         var files = FileState(self.dependencies.source.map { $0.loaded ?? $0.state() } ?? "")
-        var mark = MonitorCheckpoint()
+        var marks = monitors.map { _ in MonitorCheckpoint() }
         var knownOffset = Milliseconds.zero
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(500), clock: .continuous)
@@ -275,20 +308,26 @@ package struct Daemon: Sendable {
                 files.adopt(source.state())
             }
             let offset = self.engine.clock.offset
-            if abs(offset.count - knownOffset.count) > Self.minClockJump.count {
-                knownOffset = offset
-                self.inbox.yield(.event(.clockWasSet(ahead: offset, at: self.now)))
+            let wasSet = abs(offset.count - knownOffset.count) > Self.minClockJump.count
+            knownOffset = wasSet ? offset : knownOffset
+            for monitor in monitors {
+                if wasSet {
+                    monitor.inbox.yield(.event(.clockWasSet(ahead: offset, at: self.now)))
+                }
+                if monitors.count > 1 {
+                    monitor.inbox.yield(.lockConflicts(await monitor.lockConflicts()))
+                }
+                monitor.inbox.yield(.event(.clockReached(at: self.now)))
             }
-            self.inbox.yield(.event(.clockReached(at: self.now)))
             guard await !self.exitIfStoreFailed() else {
                 return
             }
-            await self.leave(&mark)
-            let settings = self.engine.configuration.watch
-            let nodes = self.engine.configuration.inventory.nodes.count { $0.monitor != nil }
-            let staleAfter = settings.lifetime(watching: self.engine.configuration.inventory)
-            let healthProblem = daemonHealth.now.healthProblem(at: self.now, nodes: nodes, staleAfter: staleAfter)
+            for index in monitors.indices {
+                await monitors[index].leave(&marks[index])
+            }
+            let healthProblem = monitors.lazy.compactMap(\.healthProblem).first
             if healthProblem == nil, !isReady {
+                let nodes = self.engine.configuration.spanningInventory.nodes.count { $0.monitor != nil }
                 isReady = true
                 manager.send("READY=1\nSTATUS=watching \(nodes.counted("node"))")
             }
@@ -296,69 +335,6 @@ package struct Daemon: Sendable {
                 manager.send("WATCHDOG=1")
             }
         }
-    }
-
-    /// Reloads the configuration.
-    ///
-    /// An invalid one changes nothing, and operators are notified.
-    private func reload() async {
-        guard let source = self.dependencies.source else {
-            return
-        }
-        do {
-            let (configuration, runbooks) = try source.load()
-            self.inbox.yield(.reload(configuration, runbooks))
-        } catch {
-            await self.keep("see standard error, or run 'selfheal config check'")
-        }
-    }
-
-    private func keep(_ reason: String) async {
-        let text = "The changed configuration is invalid, so the previous one stays in use: \(reason)"
-        self.log(.error, "configuration_kept", text)
-        await self.deliver(MonitorNotice(severity: .critical, runbook: nil, message: text))
-    }
-
-    private func reconfigure(
-        _ machine: inout MonitorMachine,
-        _ configuration: SelfhealConfiguration,
-        _ runbooks: [Runbook]
-    ) async -> [MonitorEffect] {
-        let old = self.engine.configuration.http
-        do throws(EngineError) {
-            guard old?.address == configuration.http?.address, old?.port == configuration.http?.port else {
-                throw EngineError("changing 'http: { listen: … }' needs a restart")
-            }
-            try self.engine.reconfigure(configuration)
-        } catch {
-            let reason = error.message
-            Task { await self.keep(reason) }
-            return []
-        }
-        self.dependencies.source?.adopted(configuration)
-        self.current.change(runbooks, configuration.inventory, configuration.watch)
-        self.metrics.watch(configuration.inventory)
-        self.metrics.expect(
-            runbooks.map(\.plan),
-            in: configuration.inventory,
-            channels: configuration.channels.map(\.name)
-        )
-        self.times.keep(configuration.inventory)
-        let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
-        self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
-        // Check for lost nodes before any trigger is evaluated on the remaining ones.
-        let freezing = await self.compareNodes().map { freeze in
-            self.daemonHealth.update { $0.isFrozen = true }
-            return machine.handle(.froze(freeze, at: self.now)) + [.notify(Self.notice(of: freeze))]
-        }
-        return (freezing ?? [])
-            + machine.reconfigure(
-                settings: configuration.watch,
-                inventory: configuration.inventory,
-                runbooks: self.current.watched,
-                zones: SystemZones.book(for: self.current.watched.map(\.plan), configuration.watch),
-                at: self.now
-            )
     }
 
     private func note(_ event: MonitorEvent, _ machine: MonitorMachine) {
@@ -383,7 +359,7 @@ package struct Daemon: Sendable {
             default: break
             }
         }
-        if case .healthChecked(let reports, _, _) = event {
+        if case .healthChecked(let reports, _, _) = event, self.scope != .spanning {
             for report in reports {
                 if let node = report.target, let health = machine.health(of: node) {
                     self.metrics.isNow(node, health)

@@ -47,7 +47,19 @@ package final class DaemonMetrics: Sendable {
         }
     }
 
+    private struct Runbook: Hashable, Comparable {
+        let name: String
+        /// `nil` if there is only one cluster.
+        let cluster: String?
+
+        static func < (left: Self, right: Self) -> Bool {
+            (left.name, left.cluster ?? "") < (right.name, right.cluster ?? "")
+        }
+    }
+
     private struct State {
+        /// The cluster of each node; empty if there is only one.
+        var clusters: [String: String] = [:]
         var nodes: [String] = []
         var types: [String: String] = [:]
         /// The monitors, sorted by node and then by name.
@@ -56,7 +68,7 @@ package final class DaemonMetrics: Sendable {
         var health: [String: HealthModel.Health] = [:]
         var attempts: [Recovery: Int] = [:]
         var successes: [Recovery: Int] = [:]
-        var runs: [String: [String: Int]] = [:]
+        var runs: [Runbook: [String: Int]] = [:]
         var alerts: [AlertResult: Int] = [:]
         var notices = 0
         var failedDeliveries: [String: Int] = [:]
@@ -90,7 +102,11 @@ package final class DaemonMetrics: Sendable {
     /// The counters of the remaining nodes are kept.
     func watch(_ inventory: Inventory) {
         let watched = inventory.nodes.filter { !$0.allMonitors.isEmpty }
+        let clusters = (inventory.members == nil ? [] : inventory.nodes).map {
+            ($0.name.text, inventory.name(ofCluster: $0.cluster))
+        }
         self.state.withLock { state in
+            state.clusters = Dictionary(clusters) { first, _ in first }
             var healthChecks: [Monitor: HealthCheckCounts] = [:]
             for node in watched {
                 for monitor in node.allMonitors {
@@ -110,9 +126,9 @@ package final class DaemonMetrics: Sendable {
     }
 
     /// Starts the counters of these runbooks and channels at 0, so that `increase()` sees their first event.
-    func expect(_ plans: [Plan], in inventory: Inventory, channels: [String]) {
+    func expect(_ plans: [Plan], in inventory: Inventory, cluster: String?, channels: [String]) {
         for plan in plans {
-            self.expectRuns(of: plan.runbook)
+            self.expectRuns(of: plan.runbook, cluster: cluster)
         }
         let effects = Set(plans.flatMap(\.states).compactMap { $0.state.action.acting?.effect }).filter(
             \.isMutating
@@ -131,7 +147,8 @@ package final class DaemonMetrics: Sendable {
         }
     }
 
-    func expectRuns(of runbook: String) {
+    func expectRuns(of name: String, cluster: String?) {
+        let runbook = Runbook(name: name, cluster: cluster)
         self.state.withLock { state in
             for outcome in RunOutcome.allCases.map(\.rawValue) + ["stopped"] {
                 state.runs[runbook, default: [:]][outcome, default: 0] += 0
@@ -172,7 +189,8 @@ package final class DaemonMetrics: Sendable {
         }
     }
 
-    func ended(_ runbook: String, _ outcome: RunOutcome?) {
+    func ended(_ name: String, _ outcome: RunOutcome?, cluster: String?) {
+        let runbook = Runbook(name: name, cluster: cluster)
         self.state.withLock { $0.runs[runbook, default: [:]][outcome?.rawValue ?? "stopped", default: 0] += 1 }
     }
 
@@ -209,11 +227,13 @@ package final class DaemonMetrics: Sendable {
         var heartbeat: Double
         /// The Unix time at which the last round of probes completed, or `nil` before the first.
         var lastRound: Double?
+        /// Whether each cluster is frozen; empty if there is only one.
+        var clusters: [(name: String, isFrozen: Bool)] = []
     }
 
     func text(_ moment: Moment) -> String {
         let state = self.state.withLock { $0 }
-        var page = Page()
+        var page = Page(clusters: state.clusters)
         page.begin("kafka_healing_health_checks_total", "counter", "Completed health checks.")
         for monitor in state.monitors {
             if let healthChecks = state.healthChecks[monitor] {
@@ -275,7 +295,12 @@ package final class DaemonMetrics: Sendable {
         page.begin("selfheal_runs_total", "counter", "Finished runs, by outcome.")
         for (runbook, outcomes) in state.runs.sorted(by: { $0.key < $1.key }) {
             for (outcome, count) in outcomes.sorted(by: { $0.key < $1.key }) {
-                page.sample("selfheal_runs_total", [("runbook", runbook), ("outcome", outcome)], Double(count))
+                let cluster = runbook.cluster.map { [("cluster", $0)] } ?? []
+                page.sample(
+                    "selfheal_runs_total",
+                    [("runbook", runbook.name), ("outcome", outcome)] + cluster,
+                    Double(count)
+                )
             }
         }
         page.begin("selfheal_alerts_total", "counter", "Received alerts and webhooks, by result.")
@@ -309,6 +334,16 @@ package final class DaemonMetrics: Sendable {
             "1 while a freeze blocks all triggers and changes.",
             moment.isFrozen ? 1 : 0
         )
+        if !moment.clusters.isEmpty {
+            page.begin(
+                "selfheal_cluster_frozen",
+                "gauge",
+                "1 while a freeze blocks the cluster's triggers and changes."
+            )
+            for cluster in moment.clusters {
+                page.sample("selfheal_cluster_frozen", [("cluster", cluster.name)], cluster.isFrozen ? 1 : 0)
+            }
+        }
         page.one(
             "selfheal_heartbeat_timestamp_seconds",
             "gauge",
@@ -361,7 +396,13 @@ package final class DaemonMetrics: Sendable {
 
 /// A page of Prometheus' text format.
 private struct Page {
+    /// The cluster of each node, which is added to the labels of the node's samples.
+    private let clusters: [String: String]
     private(set) var text = ""
+
+    init(clusters: [String: String]) {
+        self.clusters = clusters
+    }
 
     mutating func begin(_ name: String, _ type: String, _ help: String) {
         self.text += "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n"
@@ -373,6 +414,9 @@ private struct Page {
             self.text += "{"
             for (index, label) in labels.enumerated() {
                 self.text += "\(index == 0 ? "" : ",")\(label.0)=\"\(Self.escaped(label.1))\""
+            }
+            if labels[0].0 == "node_id", let cluster = self.clusters[labels[0].1] {
+                self.text += ",cluster=\"\(Self.escaped(cluster))\""
             }
             self.text += "}"
         }

@@ -12,7 +12,7 @@ import SystemIO
 
 /// Stores the alerts of a request and passes them to the monitor.
 extension HTTPRoutes {
-    private typealias Wanted = (runbook: String, alert: Alert)
+    typealias Wanted = (runbook: String, alert: Alert)
 
     /// Accepts the readable alerts of an authenticated message in Alertmanager's format.
     func takeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
@@ -45,12 +45,10 @@ extension HTTPRoutes {
     ///
     /// Repeats and resolutions are accepted even when the queue is full.
     func take(_ alerts: [Alert], besides unwanted: Int = 0, of request: HTTPRequest) async -> HTTPAnswer {
-        let runbooks = self.runbooks
-        let firing = alerts.filter(\.isFiring).map { alert -> [Wanted] in
-            runbooks.filter { $0.isConcerned(by: alert) }.map { ($0.plan.runbook, alert) }
-        }
-        let unwatched = unwanted + firing.count(where: \.isEmpty)
-        let wanted = Array(firing.joined())
+        let runbooks = self.monitors.map(\.current.watched)
+        let (routed, unmatched) = self.route(alerts.filter(\.isFiring), among: runbooks)
+        let unwatched = unwanted + unmatched
+        let wanted = routed.joined()
         var (taken, known, over) = (0, 0, 0)
         self.metrics.alerts(.unwatched, unwatched)
         defer {
@@ -67,17 +65,21 @@ extension HTTPRoutes {
             }
             for batch in Self.batches(of: alerts.filter { !$0.isFiring }) {
                 let resolved = try await self.engine.resolve(batch) { alert in
-                    runbooks.filter { $0.trigger(for: alert) != nil }.map(\.plan.runbook)
+                    zip(self.monitors, runbooks).flatMap { monitor, watched in
+                        watched.filter { $0.trigger(for: alert) != nil }.map { ($0.plan.runbook, monitor.scope) }
+                    }
                 }
                 over += resolved.count
                 if !resolved.isEmpty {
                     self.send(.resolved(resolved, at: self.engine.clock.now))
                 }
             }
-            for batch in Self.batches(of: wanted) {
-                let admitted = try await self.admit(batch)
-                let new = admitted.isEmpty ? 0 : try await self.store(admitted)
-                (taken, known) = (taken + new, known + admitted.count - new)
+            for (monitor, own) in zip(self.monitors, routed) {
+                for batch in Self.batches(of: own) {
+                    let admitted = try await monitor.admit(batch)
+                    let new = admitted.isEmpty ? 0 : try await monitor.store(admitted)
+                    (taken, known) = (taken + new, known + admitted.count - new)
+                }
             }
         } catch {
             let text = "the alert could not be stored: \(EngineError(describing: error).message)\n"
@@ -105,14 +107,25 @@ extension HTTPRoutes {
         }
     }
 
+    /// Sends an event to all monitors.
+    private func send(_ event: MonitorEvent) {
+        for monitor in self.monitors {
+            monitor.inbox.yield(.event(event))
+        }
+    }
+}
+
+extension Daemon {
+    fileprivate typealias Wanted = HTTPRoutes.Wanted
+
     /// Reserves room in the queue and returns the alerts that got it; duplicates always do.
     ///
     /// If the batch does not fit, the new alerts of each runbook are admitted or refused together.
-    private func admit(_ batch: [Wanted]) async throws -> [Wanted] {
+    fileprivate func admit(_ batch: [Wanted]) async throws -> [Wanted] {
         guard !self.daemonHealth.admit(batch.map(\.runbook)) else {
             return batch
         }
-        let pairs = Array(zip(batch, try await self.engine.hasAccepted(batch)))
+        let pairs = Array(zip(batch, try await self.engine.hasAccepted(batch, in: self.scope)))
         let new = Dictionary(grouping: pairs.filter { !$1 }.map(\.0.runbook)) { $0 }
         let fitting = Set(new.keys.sorted().filter { self.daemonHealth.admit(new[$0, default: []]) })
         let admitted = pairs.filter { $1 || fitting.contains($0.runbook) }.map(\.0)
@@ -121,19 +134,19 @@ extension HTTPRoutes {
     }
 
     /// Stores admitted alerts and returns the number of new ones.
-    private func store(_ wanted: [Wanted]) async throws -> Int {
+    fileprivate func store(_ wanted: [Wanted]) async throws -> Int {
         let isHandedOver = Atomic(false)
         do {
             // The monitor decides while the alerts are being written, so a run that answers one shares its flush.
-            let taken = try await self.engine.take(wanted) { taken in
+            let taken = try await self.engine.take(wanted, in: self.scope) { taken in
                 isHandedOver.store(true, ordering: .relaxed)
                 self.daemonHealth.update { $0.arriving -= wanted.count - taken.count }
                 if !taken.isEmpty {
-                    self.send(.alerted(taken, at: self.engine.clock.now))
+                    self.inbox.yield(.event(.alerted(taken, at: self.now)))
                 }
             }
             if taken.count < wanted.count {
-                self.send(.repeated(wanted.map(\.alert), at: self.engine.clock.now))
+                self.inbox.yield(.event(.repeated(wanted.map(\.alert), at: self.now)))
             }
             return taken.count
         } catch {

@@ -16,11 +16,9 @@ import SystemIO
 /// A sender is authenticated before its message is parsed, and a 200 response means that the message is durable.
 struct HTTPRoutes: Sendable {
     let engine: Engine
-    let current: CurrentRunbooks
+    /// The daemon's monitors, that of the default cluster first.
+    let monitors: [Daemon]
     let metrics: DaemonMetrics
-    let daemonHealth: DaemonHealth
-    /// Sends an event to the monitor.
-    let send: @Sendable (MonitorEvent) -> Void
     let log: @Sendable (_ event: String, _ message: String, _ fields: [JSONMember]) -> Void
     /// Notifies `watch.channels`, unless they were notified on the same topic a short time ago.
     let report: @Sendable (MonitorNotice, _ topic: String) -> Void
@@ -32,7 +30,7 @@ struct HTTPRoutes: Sendable {
     static let replayWindow = Int64(300)
 
     var runbooks: [WatchedRunbook] {
-        self.current.watched
+        self.monitors.flatMap(\.current.watched)
     }
 
     /// The HTTP settings.
@@ -68,13 +66,15 @@ struct HTTPRoutes: Sendable {
     }
 
     @concurrent private func page() async -> HTTPAnswer {
-        let reading = self.daemonHealth.now
+        let readings = self.monitors.map(\.daemonHealth.now)
+        let clusters = zip(self.monitors, readings).filter { $0.0.scope != .spanning }
         let text = self.metrics.text(
             DaemonMetrics.Moment(
-                waitingAlerts: reading.waitingAlerts + reading.arriving,
-                isFrozen: reading.isFrozen,
-                heartbeat: Double(reading.handled.milliseconds) / 1_000,
-                lastRound: reading.lastRound.map { Double($0.milliseconds) / 1_000 }
+                waitingAlerts: readings.reduce(0) { $0 + $1.waitingAlerts + $1.arriving },
+                isFrozen: readings.allSatisfy(\.isFrozen),
+                heartbeat: Double(readings.map(\.handled.milliseconds).min() ?? 0) / 1_000,
+                lastRound: clusters.compactMap(\.1.lastRound).min().map { Double($0.milliseconds) / 1_000 },
+                clusters: clusters.compactMap { monitor, reading in monitor.label.map { ($0, reading.isFrozen) } }
             )
         )
         return HTTPAnswer(200, text, contentType: "text/plain; version=0.0.4; charset=utf-8")
@@ -82,12 +82,7 @@ struct HTTPRoutes: Sendable {
 
     /// The reason that the daemon is unhealthy, or `nil`.
     var healthProblem: String? {
-        let configuration = self.engine.configuration
-        return self.daemonHealth.now.healthProblem(
-            at: self.engine.clock.now,
-            nodes: configuration.inventory.nodes.count { $0.monitor != nil },
-            staleAfter: configuration.watch.lifetime(watching: configuration.inventory)
-        )
+        self.monitors.lazy.compactMap(\.healthProblem).first
     }
 
     private func health() -> HTTPAnswer {
@@ -99,10 +94,10 @@ struct HTTPRoutes: Sendable {
             return HTTPAnswer(503, healthProblem + "\n")
         }
         // Only clients that were already connected can receive this.
-        if let listenerProblem = self.daemonHealth.now.listenerProblem {
+        if let listenerProblem = self.monitors[0].daemonHealth.now.listenerProblem {
             return HTTPAnswer(503, listenerProblem + "\n")
         }
-        return self.daemonHealth.now.hasProbedAllNodes
+        return self.monitors.allSatisfy(\.daemonHealth.now.hasProbedAllNodes)
             ? HTTPAnswer(200, "all nodes have been probed\n")
             : HTTPAnswer(503, "some nodes have not been probed yet\n")
     }

@@ -9,7 +9,7 @@ package import RunVocabulary
 package struct AttachedDaemon: Sendable {
     /// Explains why runbooks did or did not start.
     ///
-    /// Returns `nil` for a runbook that is not watched.
+    /// Returns `nil` for a runbook that is not watched, or if none is.
     let explain: @Sendable (_ runbook: String?) async -> String?
     /// Returns the reason that an approved run must not start, or `nil`.
     let admit: @Sendable (RunID) async -> String?
@@ -24,6 +24,9 @@ package struct AttachedDaemon: Sendable {
     let nextRun: @Sendable () -> RunID
     /// Submits a manual run, and returns whether the daemon accepted it.
     let execute: @Sendable (ManualRun) -> Bool
+
+    /// Returns the homes of the clusters whose freezes stop its triggers.
+    package var homes: @Sendable () -> [String?] = { [nil] }
 
     package init(
         explain: @escaping @Sendable (_ runbook: String?) async -> String?,

@@ -2,8 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+import Monitoring
+import RunPlan
 import RunStorage
 import RunVocabulary
+import SelfhealConfiguration
 import Synchronization
 
 /// Streams lines of the daemon's log, or returns `nil` if too many clients follow it.
@@ -25,7 +28,9 @@ extension Engine: ControlAPI {
                 result = try await operators.perform(request, as: principal, on: self.reach(run))
             }
             if case .settled = result, self.handle(of: run) == nil, await !self.hasLeftDoubt(run) {
-                self.watch.withLock { $0 }?.settled(run)
+                for monitor in self.watch.withLock({ $0 }).values {
+                    monitor.settled(run)
+                }
             }
             return result
         } catch {
@@ -37,21 +42,47 @@ extension Engine: ControlAPI {
         _ request: DaemonRequest,
         as principal: Principal
     ) async throws(ControlFailure) -> ControlResult {
-        let daemon = self.watch.withLock { $0 }
-        if case .why(let runbook) = request, let daemon {
-            guard let text = await daemon.explain(runbook) else {
-                throw ControlFailure(
-                    .notFound,
-                    "'\(runbook ?? "")' is not watched; add it to 'watch: { runbooks: […] }' in the configuration"
-                )
-            }
-            return .explanation(text)
+        if case .why(let runbook, let cluster) = request, self.monitor(.main) != nil {
+            return .explanation(try await self.explain(runbook, inCluster: cluster))
         }
         do {
-            return try await self.freezes.perform(request, as: principal) { daemon?.changed($0, principal.name) }
+            return try await self.freezes.perform(request, as: principal, in: self.configuration) { old, new in
+                for monitor in self.watch.withLock({ $0 }).values {
+                    let homes = monitor.homes()
+                    if new.freeze(of: homes) != old.freeze(of: homes) {
+                        monitor.changed(new.freeze(of: homes), principal.name)
+                    }
+                }
+            }
         } catch {
             throw ControlFailure(describing: error)
         }
+    }
+
+    /// Asks the monitors that concern a cluster, or all of them; with several clusters, each line names its own.
+    private func explain(_ runbook: String?, inCluster name: String?) async throws(ControlFailure) -> String {
+        let configuration = self.configuration
+        let home = try configuration.cluster(named: name).inventory.home
+        var lines: [String] = []
+        for scope in configuration.monitorScopes {
+            guard let monitor = self.monitor(scope), name == nil || monitor.homes().contains(home),
+                let text = await monitor.explain(runbook)
+            else {
+                continue
+            }
+            let prefix = configuration.label(of: scope).map { "[\($0)] " } ?? ""
+            lines += text.split(separator: "\n", omittingEmptySubsequences: false).map { prefix + $0 }
+        }
+        guard lines.isEmpty else {
+            return lines.joined(separator: "\n")
+        }
+        let place = name.map { " in cluster \($0)" } ?? ""
+        guard let runbook else {
+            return "no runbook is watched\(place)"
+        }
+        let fix = "add it to 'watch: { runbooks: […] }' in the configuration"
+        let fit = name == nil ? "" : ", and check with 'selfheal plan --cluster' that it fits"
+        throw ControlFailure(.notFound, "'\(runbook)' is not watched\(place); \(fix)\(fit)")
     }
 
     package func log(_ request: LogRequest, as principal: Principal) throws(ControlFailure) -> AsyncStream<String> {

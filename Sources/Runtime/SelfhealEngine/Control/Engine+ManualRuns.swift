@@ -24,13 +24,17 @@ extension Engine {
     package func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
         let follower = RunFollower()
         do throws(ControlFailure) {
-            guard let watch = self.watch.withLock({ $0 }) else {
+            let configuration = try self.configuration.cluster(named: order.cluster)
+            let isSpanning = configuration.hasSeveralClusters && order.plan.spansClusters
+            guard self.monitor(.main) != nil,
+                let watch = self.monitor(isSpanning ? .spanning : .cluster(configuration.inventory.home))
+            else {
                 throw ControlFailure(
                     .noDaemon,
                     "the engine of this store is not a daemon and does not accept other runs"
                 )
             }
-            let binding = try await self.bind(order, for: principal, watch)
+            let binding = try await self.bind(order, for: principal, in: configuration, watch)
             let run = ManualRun(
                 binding: binding,
                 source: order.source,
@@ -52,10 +56,10 @@ extension Engine {
     private func bind(
         _ order: ManualRunOrder,
         for principal: Principal,
+        in configuration: SelfhealConfiguration,
         _ watch: AttachedDaemon
     ) async throws(ControlFailure) -> RunBinding {
         try principal.requireOperator()
-        let configuration = self.configuration
         let settled = ResolvedPlan(order.plan, by: configuration)
         guard !settled.diagnostics.hasErrors else {
             throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))
@@ -76,7 +80,7 @@ extension Engine {
             run: watch.nextRun(),
             plan: settled.plan,
             parameters: order.parameters,
-            inventory: configuration.inventory,
+            inventory: configuration.inventory(for: settled.plan),
             requestedBy: principal.name,
             requesterMayApprove: configuration.requesterMayApprove,
             secrets: order.secrets
@@ -93,7 +97,9 @@ extension Engine {
         }
         do {
             _ = try SecretReader.read(order.secrets ?? [:])
-            if !order.isAnyway, let left = try await self.leftInDoubt(by: order.plan.runbook).first {
+            if !order.isAnyway,
+                let left = try await self.leftInDoubt(by: order.plan.runbook, inCluster: binding.inventory.home).first
+            {
                 throw ControlFailure(.invalid, left.text, help: ControlFailure.anyway)
             }
         } catch {

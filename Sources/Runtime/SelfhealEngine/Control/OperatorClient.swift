@@ -52,7 +52,11 @@ package struct OperatorClient: Sendable {
         do {
             let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
             let answer = try await OperatorAnswer {
-                try await FreezeStore(store: store).perform(request, as: self.configuration.localPrincipal)
+                try await FreezeStore(store: store).perform(
+                    request,
+                    as: self.configuration.localPrincipal,
+                    in: self.configuration
+                )
             }
             await store.close()
             return answer

@@ -19,7 +19,8 @@ struct DryRunGuardRails {
     private var admission: Admission
     private var ledger = ChangeLedger()
     private let limits: BlastRadiusLimits
-    private let freeze: Freeze?
+    private let freezes: Freezes
+    private let clusters: RunClusters
     private let probes: AdmissionProbes
     /// The fixed current time, so that a node that the dry run would have stopped stays unavailable.
     private let now: Instant
@@ -30,7 +31,9 @@ struct DryRunGuardRails {
         let (watch, store) = (configuration.watch, StoreState(configuration: configuration))
         self.admission = Admission(binding, isUnattended: false, panicThreshold: watch.panicThreshold)
         self.limits = watch.touch
-        self.freeze = await store.currentFreeze()
+        self.admission.nodesElsewhere = Set(configuration.nodes(outside: binding.inventory).map(\.name))
+        self.freezes = await store.freezes()
+        self.clusters = RunClusters(of: binding)
         self.probes = probes
         self.now = now
         if let window = watch.touch.together?.window {
@@ -46,7 +49,8 @@ struct DryRunGuardRails {
         // not meet.
         let observations = self.hasStarted ? nil : await self.probes.run(checks)
         var evidence = Admission.Evidence(now: self.now, limits: self.limits, observations: observations)
-        evidence.freeze = self.freeze?.refusal
+        let homes = self.clusters.homes(changedBy: act, in: self.admission.inventory)
+        evidence.freeze = self.freezes.freeze(of: homes)?.refusal
         let refusal = self.admission.admit(&ticket, given: evidence, ledger: &self.ledger)
         self.admission.finish(ticket, wasSent: refusal == nil, at: self.now, ledger: &self.ledger)
         if let refusal {

@@ -15,7 +15,7 @@ final class AdmissionGuard: Sendable {
     private let ledger: SharedLedger
     private let probes: AdmissionProbes
     private let limits: @Sendable () -> BlastRadiusLimits
-    private let freeze: @Sendable () async throws -> Freeze?
+    private let freeze: @Sendable (Action) async throws -> Freeze?
     private let connectivityProblem: (@Sendable () async -> String?)?
     private let clock: any WallClock
 
@@ -24,7 +24,7 @@ final class AdmissionGuard: Sendable {
         ledger: SharedLedger,
         probes: AdmissionProbes,
         limits: @escaping @Sendable () -> BlastRadiusLimits = { BlastRadiusLimits() },
-        freeze: @escaping @Sendable () async throws -> Freeze? = { nil },
+        freeze: @escaping @Sendable (Action) async throws -> Freeze? = { _ in nil },
         connectivityProblem: (@Sendable () async -> String?)? = nil,
         clock: any WallClock = SystemWallClock()
     ) {
@@ -66,7 +66,7 @@ final class AdmissionGuard: Sendable {
         var evidence = Admission.Evidence(now: self.clock.now, limits: self.limits(), observations: observations)
         evidence.connectivityProblem = connectivityProblem
         do {
-            evidence.freeze = try await self.freeze()?.refusal
+            evidence.freeze = try await self.freeze(act)?.refusal
         } catch {
             evidence.freeze = "cannot read the freeze state: \(error)"
         }

@@ -61,7 +61,7 @@ package struct AdmissionProbes: Sendable {
 extension AdmissionProbes {
     package init(_ runner: LiveProbeRunner, in inventory: Inventory, timeout: Milliseconds) {
         self.init(runner: runner, inventory: inventory, timeout: timeout) {
-            await runner.partitionsKept(by: $0, in: inventory)
+            await runner.partitionsKept(by: $0, in: inventory.cluster(of: $0))
         }
     }
 }

@@ -3,79 +3,147 @@
 
 import ControlAPI
 package import Monitoring
+import RunPlan
 package import RunStorage
 import RunVocabulary
+import SelfhealConfiguration
 import Synchronization
 import SystemIO
 
-/// Persists the freeze in the store, so that it outlives the engine.
+/// The active freezes.
+package struct Freezes: Hashable, Sendable {
+    /// The freeze of all clusters.
+    package var all: Freeze?
+    /// The freezes of single clusters, in the format of ``StateKeys/clusterFreezes``.
+    fileprivate var single: [String: Freeze] = [:]
+
+    /// Returns a freeze that applies to one of the clusters with these homes.
+    package func freeze(of homes: [String?]) -> Freeze? {
+        self.all ?? homes.lazy.compactMap { self.single[$0 ?? ""] }.first
+    }
+
+    /// All of them, the freeze of all clusters first.
+    package var list: [Freeze] {
+        [self.all].compactMap { $0 } + self.single.sorted { $0.key < $1.key }.map(\.value)
+    }
+}
+
+/// Persists the freezes in the store, so that they outlive the engine.
 ///
 /// Only the store's holder writes to it, so a value that was read stays valid until it is changed here.
 package final class FreezeStore: Sendable {
-    private enum Knowledge {
-        case unread
-        case known(Freeze?)
-    }
-
     /// A longer reason is cut, because it is repeated in every refusal and a freeze must never be refused.
     private static let maxReasonLength = 1_000
 
     private let store: any Store
-    private let knowledge = Mutex(Knowledge.unread)
+    /// `nil` until the store has been read.
+    private let knowledge = Mutex<Freezes?>(nil)
+    /// Whether a request is being performed; the freezes of single clusters share one stored value.
+    private let isBusy = Atomic(false)
 
     package init(store: any Store) {
         self.store = store
     }
 
-    /// Returns the active freeze, if any.
-    package func current() async throws -> Freeze? {
-        if case .unread = self.knowledge.withLock({ $0 }) {
-            let stored = try await self.store.value(for: StateKeys.freeze)
-            self.knowledge.withLock { knowledge in
-                // A value that was stored in the meantime is newer.
-                if case .unread = knowledge {
-                    knowledge = .known(stored)
-                }
-            }
+    package func current() async throws -> Freezes {
+        if self.knowledge.withLock({ $0 == nil }) {
+            let stored = Freezes(
+                all: try await self.store.value(for: StateKeys.freeze),
+                single: try await self.store.value(for: StateKeys.clusterFreezes) ?? [:]
+            )
+            // A value that was stored in the meantime is newer.
+            self.knowledge.withLock { $0 = $0 ?? stored }
         }
         return self.known
     }
 
-    /// The active freeze for synchronous callers.
+    /// The active freezes for synchronous callers.
     ///
-    /// It is valid once ``current()`` has been called.
-    var known: Freeze? {
-        if case .known(let freeze) = self.knowledge.withLock({ $0 }) { freeze } else { nil }
+    /// They are valid once ``current()`` has been called.
+    var known: Freezes {
+        self.knowledge.withLock { $0 } ?? Freezes()
     }
 
     /// Freezes or unfreezes for an operator, and calls `changed` once the change is durable.
     func perform(
         _ request: DaemonRequest,
         as principal: Principal,
-        changed: (Freeze?) -> Void = { _ in }
+        in configuration: SelfhealConfiguration,
+        changed: (_ old: Freezes, _ new: Freezes) -> Void = { _, _ in }
     ) async throws -> ControlResult {
         try principal.requireOperator()
-        switch (request, try await self.current()) {
-        case (.freeze, let current?):
-            throw ControlFailure(.conflict, "already \(current.text); run 'selfheal unfreeze' to lift the freeze")
-        case (.freeze(let because), nil):
+        while self.isBusy.exchange(true, ordering: .acquiring) {
+            try await Task.sleep(for: .milliseconds(5), clock: .continuous)
+        }
+        defer { self.isBusy.store(false, ordering: .releasing) }
+        let old = try await self.current()
+        defer { changed(old, self.known) }
+        switch request {
+        case .freeze(let because, let name):
+            let cluster = try name.map { try configuration.cluster(named: $0).inventory }
+            if let current = cluster.map({ old.single[$0.home ?? ""] }) ?? old.all {
+                throw ControlFailure(.conflict, "already \(current.refusal)")
+            }
             let reason = because.prefix(Self.maxReasonLength).printable
-            let freeze = Freeze(by: principal.name, because: reason, since: SystemWallClock().now)
-            try await self.keep(freeze)
-            changed(freeze)
-            return .frozen
-        case (.unfreeze, let current?):
+            let now = SystemWallClock().now
+            let freeze = Freeze(by: principal.name, because: reason, since: now, cluster: cluster?.clusterName)
+            guard let cluster else {
+                try await self.keep(freeze)
+                return .frozen
+            }
+            try await self.keep(freeze, under: cluster.home ?? "")
+            return .frozenCluster(cluster.clusterName)
+        case .unfreeze:
+            guard let current = old.all else {
+                throw Self.noFreeze("all clusters", beside: old)
+            }
             try await self.keep(nil)
-            changed(nil)
-            return .unfrozen(previousState: current.text)
-        case (.unfreeze, nil): throw ControlFailure(.conflict, "there is no freeze")
-        case (.why, _): throw ControlFailure.noDaemon
+            return .unfrozen(previousState: current.text, remaining: self.known.list.map(\.text))
+        case .unfreezeCluster(let name):
+            // The cluster may have been renamed or removed since.
+            let key =
+                try old.single.first { $0.value.cluster == name }?.key
+                ?? configuration.cluster(named: name).inventory.home ?? ""
+            guard let current = old.single[key] else {
+                throw Self.noFreeze("cluster \(name) alone", beside: old)
+            }
+            try await self.keep(nil, under: key)
+            return .unfrozen(previousState: current.text, remaining: [old.all?.text].compactMap { $0 })
+        case .why: throw ControlFailure.noDaemon
         }
     }
 
-    /// Persists a freeze or its end, which then takes effect.
+    private static func noFreeze(_ subject: String, beside others: Freezes) -> ControlFailure {
+        let list = others.list.map { "\($0.text) ('\($0.remedy)' lifts it)" }.joined(separator: "; ")
+        return ControlFailure(
+            .conflict,
+            list.isEmpty ? "there is no freeze" : "there is no freeze of \(subject); \(list)"
+        )
+    }
+
+    /// Persists a freeze of all clusters or its end, which then takes effect.
+    ///
+    /// The caller must have called ``current()``.
     func keep(_ freeze: Freeze?) async throws {
         try await self.store.set(StateKeys.freeze, to: freeze)
-        self.knowledge.withLock { $0 = .known(freeze) }
+        self.knowledge.withLock { $0?.all = freeze }
+    }
+
+    private func keep(_ freeze: Freeze?, under key: String) async throws {
+        var single = self.known.single
+        single[key] = freeze
+        try await self.store.set(StateKeys.clusterFreezes, to: single.isEmpty ? nil : single)
+        self.knowledge.withLock { [single] in $0?.single = single }
+    }
+}
+
+extension SelfhealConfiguration {
+    /// Selects the cluster that an operator named.
+    func cluster(named name: String?) throws(ControlFailure) -> SelfhealConfiguration {
+        do {
+            return try self.selecting(name)
+        } catch {
+            throw ControlFailure(.notFound, error.message)
+        }
     }
 }

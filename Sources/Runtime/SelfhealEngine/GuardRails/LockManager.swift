@@ -50,7 +50,7 @@ actor LockManager {
         waitingAtLeast least: Milliseconds = .zero,
         waits: @Sendable (Bool) -> Void = { _ in }
     ) async throws -> String? {
-        let locks = binding.plan.locks
+        let locks = binding.clusterLocks
         guard !locks.isEmpty else {
             return nil
         }
@@ -78,8 +78,9 @@ actor LockManager {
     /// Releases the locks of a run that waits for approval, because a previous engine may have crashed between taking
     /// them and journaling the vote.
     func leaveOpen(_ binding: RunBinding) async throws {
-        try await self.releaseLocks(binding.plan.locks, of: binding.run)
-        self.asked[binding.run] = binding.plan.locks
+        let locks = binding.clusterLocks
+        try await self.releaseLocks(locks, of: binding.run)
+        self.asked[binding.run] = locks
     }
 
     /// Takes the locks of a run whose start is being approved, or returns the reason that they are unavailable.
@@ -91,6 +92,16 @@ actor LockManager {
             return conflict.text(after: .zero)
         }
         self.asked[run] = nil
+        return nil
+    }
+
+    /// Returns the reason that one of these locks is unavailable, or `nil`.
+    func conflict(over locks: [PlanLock]) async throws -> String? {
+        for lock in locks {
+            if let holder = try await self.holder(of: lock) {
+                return "run \(holder) holds the lock '\(lock.name)'; see 'selfheal show \(holder)'"
+            }
+        }
         return nil
     }
 

@@ -45,8 +45,11 @@ package struct Preflight {
     // MARK: Nodes
 
     private func mismatches(of selection: Selection) -> [PreflightProblem] {
-        let inventory = self.binding.inventory
-        var mismatches: [PreflightProblem] = []
+        var inventory = self.binding.inventory
+        if inventory.members != nil, selection.cluster == nil {
+            inventory.nodes = inventory.nodes.filter { [home = inventory.home] in $0.cluster == home }
+        }
+        var mismatches = self.clusterMismatch(of: selection).map { [$0] } ?? []
         for name in self.preview.unknownNodes(of: selection) {
             mismatches.append(
                 self.mismatch(
@@ -83,6 +86,34 @@ package struct Preflight {
         return mismatches
     }
 
+    /// With one cluster a name is a datacenter, which may be empty like that of the key `datacenter`.
+    private func clusterMismatch(of selection: Selection) -> PreflightProblem? {
+        let inventory = self.binding.inventory
+        guard let members = inventory.members, let (name, scope) = self.preview.cluster(of: selection) else {
+            return nil
+        }
+        let start = "'\(selection.name)' selects from '\(name)', which"
+        switch scope {
+        case .ambiguous(let clusters):
+            let message = "\(start) is a datacenter of several clusters"
+            return self.mismatch(
+                of: selection,
+                message,
+                "name one of them: \(clusters.joined(separator: ", "))",
+                word: name
+            )
+        case .datacenter(let datacenter, _) where !inventory.nodes.contains(where: { $0.datacenter == datacenter }):
+            let help = "available clusters: \(members.map(\.clusterName).joined(separator: ", "))"
+            return self.mismatch(
+                of: selection,
+                "\(start) is not a cluster or a datacenter with nodes",
+                help,
+                word: name
+            )
+        case .all, .cluster, .datacenter: return nil
+        }
+    }
+
     private func mismatch(of selection: Selection, _ message: String, _ help: String, word: String) -> PreflightProblem
     {
         PreflightProblem(place: nil, selection: selection.name, word: word, message: message, help: help)
@@ -90,7 +121,7 @@ package struct Preflight {
 
     private var unknownClusters: [PreflightProblem] {
         let known = (self.binding.inventory.clusters ?? []).map(\.key)
-        let list = known.isEmpty ? "the configuration has no channels" : "available: \(known.joined(separator: ", "))"
+        let list = known.isEmpty ? "the configuration has no clusters" : "available: \(known.joined(separator: ", "))"
         return (self.binding.plan.clusters ?? []).filter { !known.contains($0.name) }.map { cluster in
             PreflightProblem(
                 place: cluster.place,

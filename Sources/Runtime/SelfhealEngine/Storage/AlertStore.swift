@@ -18,10 +18,11 @@ extension Engine {
     /// ``leaveWaiting(_:)``.
     package func take(
         _ alerts: [(runbook: String, alert: Alert)],
+        in scope: MonitorScope = .main,
         beforeFlush: (@Sendable ([AcceptedAlert]) -> Void)? = nil
     ) async throws -> [AcceptedAlert] {
         let now = self.clock.now
-        let rows = alerts.map { $0.alert.row(for: $0.runbook, at: now) }
+        let rows = alerts.map { $0.alert.row(for: scope.stored($0.runbook), at: now) }
         let accepted = { @Sendable (numbers: [Int64?]) -> [AcceptedAlert] in
             zip(numbers, alerts).compactMap { number, wanted in
                 number.map { AcceptedAlert(number: $0, runbook: wanted.runbook, alert: wanted.alert, at: now) }
@@ -34,9 +35,12 @@ extension Engine {
     }
 
     /// Says for each alert whether it was accepted before for its runbook.
-    package func hasAccepted(_ alerts: [(runbook: String, alert: Alert)]) async throws -> [Bool] {
+    package func hasAccepted(
+        _ alerts: [(runbook: String, alert: Alert)],
+        in scope: MonitorScope = .main
+    ) async throws -> [Bool] {
         let now = self.clock.now
-        return try await self.store.hasAlerts(alerts.map { $0.alert.row(for: $0.runbook, at: now) })
+        return try await self.store.hasAlerts(alerts.map { $0.alert.row(for: scope.stored($0.runbook), at: now) })
     }
 
     package func expire(_ alerts: [Int64]) async throws {
@@ -59,19 +63,24 @@ extension Engine {
     /// Returns the unanswered alerts.
     ///
     /// Those that an earlier version wrote and this one cannot read are answered.
-    package func waitingAlerts() async throws -> [AcceptedAlert] {
+    package func waitingAlerts(in scope: MonitorScope = .main) async throws -> [AcceptedAlert] {
         var accepted: [AcceptedAlert] = []
         var upgraded: [AlertRow] = []
         let now = self.clock.now
+        let configuration = self.configuration
         for waiting in try await self.store.waitingAlerts() {
-            guard var alert = AcceptedAlert(waiting) else {
+            let owner = configuration.owner(ofStored: waiting.row.runbook)
+            guard owner.scope == scope else {
+                continue
+            }
+            guard var alert = AcceptedAlert(waiting, for: owner.name) else {
                 try await self.answer([waiting.number], "it cannot be read")
                 continue
             }
             // The first release did not record repeats, so the expiry of its alerts counts from the upgrade.
             if alert.alert.kind == .alert, (try? JSON(parsing: waiting.row.body))?["last_seen"] == nil {
                 alert.lastSeen = now
-                upgraded.append(alert.alert.row(for: alert.runbook, at: now))
+                upgraded.append(alert.alert.row(for: waiting.row.runbook, at: now))
             }
             accepted.append(alert)
         }
@@ -85,7 +94,11 @@ extension Engine {
     }
 
     /// Returns the answered alerts that still affect these plans' occurrence counts and inhibit rules.
-    package func countedAlerts(for plans: [Plan], beside waiting: [AcceptedAlert]) async throws -> [AcceptedAlert] {
+    package func countedAlerts(
+        for plans: [Plan],
+        beside waiting: [AcceptedAlert],
+        in scope: MonitorScope = .main
+    ) async throws -> [AcceptedAlert] {
         var counted: [AcceptedAlert] = []
         for plan in plans {
             guard let span = plan.alertMemory else {
@@ -95,19 +108,23 @@ extension Engine {
             // A count resets whenever it reaches its threshold, so it can be restored only from the beginning.
             let isCounted = plan.alerts?.contains { $0.times != nil } ?? false
             let since = isCounted ? 0 : oldest.milliseconds - span.count
-            let answered = try await self.store.answeredAlerts(of: plan.runbook, since: since)
-            counted += answered.compactMap(AcceptedAlert.init)
+            let answered = try await self.store.answeredAlerts(of: scope.stored(plan.runbook), since: since)
+            counted += answered.compactMap { AcceptedAlert($0, for: plan.runbook) }
         }
         return counted
     }
 
     /// Returns the alert of each alert-triggered run: its subject, its start time, and the run subject that these plans
     /// derive from it.
-    func answeredAlerts(of plans: [Plan]) async throws -> [String: (subject: String, began: String, concern: String?)] {
-        let inventory = self.configuration.inventory
+    func answeredAlerts(
+        of plans: [Plan],
+        in scope: MonitorScope
+    ) async throws -> [String: (subject: String, began: String, concern: String?)] {
+        let inventory = self.configuration.seen(by: scope).inventory
         let nodes = plans.map { NodeParameters(of: $0, in: inventory) }
         return try await self.store.alertsOfRuns().mapValues { row in
-            guard let alert = Alert(stored: row), let index = plans.firstIndex(where: { $0.runbook == row.runbook }),
+            guard let alert = Alert(stored: row),
+                let index = plans.firstIndex(where: { scope.stored($0.runbook) == row.runbook }),
                 let trigger = plans[index].alerts?.first(where: alert.fits)
             else {
                 return (row.subject, row.began, nil)
@@ -124,17 +141,21 @@ extension Engine {
     /// duplicate.
     ///
     /// - Returns: The new resolutions. A redelivered webhook does not resolve incidents that began since.
-    package func resolve(_ alerts: [Alert], for runbooks: (Alert) -> [String]) async throws -> [Alert] {
+    package func resolve(
+        _ alerts: [Alert],
+        for runbooks: (Alert) -> [(runbook: String, scope: MonitorScope)]
+    ) async throws -> [Alert] {
         guard !alerts.isEmpty else {
             return []
         }
         let now = self.clock.now.milliseconds
         let ends = alerts.map { alert in
+            let names = runbooks(alert).map { $0.scope.stored($0.runbook) }
             let row = { AlertRow(runbook: $0, subject: alert.subject, began: alert.began, at: now, body: "{}") }
-            let known = alert.kind == .alert && !alert.began.isEmpty ? runbooks(alert).map(row) : []
+            let known = alert.kind == .alert && !alert.began.isEmpty ? names.map(row) : []
             var delivery = alert.kind == .webhook ? row("-") : nil
             delivery?.delivery = alert.name
-            let reopens = alert.kind == .alert && alert.began.isEmpty ? runbooks(alert) : []
+            let reopens = alert.kind == .alert && alert.began.isEmpty ? names : []
             return AlertEnd(subject: alert.subject, known: known, delivery: delivery, reopens: reopens) {
                 alert.ends(incidentStart: $0)
             }
@@ -167,13 +188,13 @@ extension Engine {
 
 extension AcceptedAlert {
     /// Fails if the stored alert cannot be decoded.
-    fileprivate init?(_ stored: StoredAlert) {
+    fileprivate init?(_ stored: StoredAlert, for runbook: String) {
         guard let alert = Alert(stored: stored.row) else {
             return nil
         }
         self.init(
             number: stored.number,
-            runbook: stored.row.runbook,
+            runbook: runbook,
             alert: alert,
             at: Instant(milliseconds: stored.row.at)
         )

@@ -9,13 +9,13 @@ import RunStorage
 package import RunVocabulary
 
 extension Engine {
-    /// Returns a runbook's runs that left something in doubt, oldest first.
+    /// Returns a runbook's runs in one cluster that left something in doubt, oldest first.
     ///
     /// Their commands may still be running.
-    package func leftInDoubt(by runbook: String) async throws -> [LeftInDoubt] {
+    package func leftInDoubt(by runbook: String, inCluster home: String? = nil) async throws -> [LeftInDoubt] {
         var left: [LeftInDoubt] = []
-        for summary in try await self.store.runs(.inState(RunState.endedInDoubt.rawValue))
-        where summary.runbook == runbook {
+        let runs = try await self.store.runs(.inState(RunState.endedInDoubt.rawValue)).filter { $0.runbook == runbook }
+        for summary in try await self.runs(runs, inCluster: home) {
             let run = RunID(summary.id)
             let doubts = try await StoredRun(id: run, store: self.store).machine().leftInDoubt
             left.append(LeftInDoubt(run: run, runbook: runbook, doubts: doubts))

@@ -16,13 +16,24 @@ extension Engine {
     ///
     /// - Returns: The new freeze, if any. An existing freeze gets both reasons.
     package func compareNodes() async throws -> Freeze? {
-        let now = self.configuration.inventory.nodes.map(\.name.text)
-        let before = try await self.store.value(for: StateKeys.watchedNodes) ?? []
+        let configuration = self.configuration
+        // A node that has moved to another cluster is not lost.
+        let all = configuration.spanningInventory.nodes.map(\.name.text)
+        var freeze: Freeze?
+        for cluster in configuration.clusters {
+            freeze = try await self.compareNodes(of: cluster, among: all) ?? freeze
+        }
+        return freeze
+    }
+
+    private func compareNodes(of cluster: Inventory, among all: [String]) async throws -> Freeze? {
+        let (key, now) = (StateKeys.watchedNodes(.cluster(cluster.home)), cluster.nodes.map(\.name.text))
+        let before = try await self.store.value(for: key) ?? []
         guard now != before else {
             return nil
         }
         var freeze: Freeze?
-        if let loss = InventoryLoss(from: before, to: now) {
+        if let loss = InventoryLoss(from: before, to: all) {
             let old = try await self.freeze()
             let reason = old.map { "\($0.because); also, \(loss.text)" } ?? loss.text
             let new = Freeze(by: old?.by ?? Self.daemonName, because: reason, since: old?.since ?? self.clock.now)
@@ -30,7 +41,7 @@ extension Engine {
             try await self.freezes.keep(new)
             freeze = new
         }
-        try await self.store.set(StateKeys.watchedNodes, to: now)
+        try await self.store.set(key, to: now)
         return freeze
     }
 }

@@ -11,21 +11,37 @@ import RunVocabulary
 /// The names and formats are part of the store's format, and never change.
 enum StateKeys {
     static let freeze = StateKey<Freeze>(json: "freeze")
-    /// The last time, in Unix milliseconds, at which a daemon was monitoring.
-    static let watchedUntil = StateKey<Int64>(rebuildableJSON: "watched_until")
-    static let conditions = StateKey<[String: ConditionSnapshot]>(rebuildableJSON: "conditions")
-    /// The names of the nodes in the configuration that was loaded last.
-    static let watchedNodes = StateKey<[String]>(rebuildableJSON: "watched_nodes")
+    /// The freezes of single clusters, by the cluster's home; that of the default cluster has the empty key.
+    static let clusterFreezes = StateKey<[String: Freeze]>(json: "cluster freezes")
     /// The name under which hosts keep this store's receipts.
     static let receiptFamily = StateKey(text: "receipts family")
 
-    static func decisions(on runbook: String) -> StateKey<[Decision]> {
-        StateKey(rebuildableJSON: "decisions/\(runbook)")
+    /// The last time, in Unix milliseconds, at which a daemon was monitoring.
+    static func watchedUntil(_ scope: MonitorScope) -> StateKey<Int64> {
+        StateKey(rebuildableJSON: scope.stored("watched_until"))
+    }
+
+    static func conditions(_ scope: MonitorScope) -> StateKey<[String: ConditionSnapshot]> {
+        StateKey(rebuildableJSON: scope.stored("conditions"))
+    }
+
+    /// The names of a cluster's nodes in the configuration that was loaded last.
+    static func watchedNodes(_ scope: MonitorScope) -> StateKey<[String]> {
+        StateKey(rebuildableJSON: scope.stored("watched_nodes"))
+    }
+
+    static func decisions(on runbook: String, _ scope: MonitorScope) -> StateKey<[Decision]> {
+        StateKey(rebuildableJSON: self.shortened("decisions/\(scope.stored(runbook))", prefix: "decisions"))
+    }
+
+    /// No host has this name, and the key is pruned with the run.
+    static func clusters(ofRun run: String) -> StateKey<RunClusters> {
+        StateKey(json: self.shortened(StoreSetting.prefix(ofRun: run) + "(clusters)", prefix: "clusters"))
     }
 
     /// The id of the run that took a lock last.
     static func holder(of lock: PlanLock) -> StateKey<String> {
-        StateKey(text: "lock/\(lock.name)")
+        StateKey(text: self.shortened("lock/\(lock.name)", prefix: "lock"))
     }
 
     /// The time, in Unix milliseconds, at which old receipts were last deleted from a host.

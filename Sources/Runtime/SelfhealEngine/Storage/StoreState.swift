@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
+package import Monitoring
 import RunReports
 package import RunStorage
 import RunVocabulary
@@ -23,15 +23,21 @@ package struct StoreState {
         StoreStatus.engine(ofStoreIn: self.configuration.storeDirectory)
     }
 
-    /// Describes the active freeze: its author, start time and reason.
+    /// Describes the active freezes: the author, start time and reason of each.
     ///
     /// Returns `nil` if there is no freeze or no store yet.
     package func freeze() async -> String? {
-        await self.currentFreeze()?.status
+        let list = await self.freezes().list
+        return list.isEmpty ? nil : list.map(\.status).joined(separator: "; ")
     }
 
-    func currentFreeze() async -> Freeze? {
-        await self.read { try await FreezeStore(store: $0).current() } ?? nil
+    /// Describes each active freeze and how to lift it.
+    package func freezeNotices() async -> [String] {
+        await self.freezes().list.map { $0.notice(after: $0.status) }
+    }
+
+    func freezes() async -> Freezes {
+        await self.read { try await FreezeStore(store: $0).current() } ?? Freezes()
     }
 
     /// The time of each target's last change within the window; empty if there is no store yet.
@@ -52,6 +58,13 @@ package struct StoreState {
 extension Freeze {
     /// A description such as `frozen by ada since 2026-11-21 03:42:10 UTC: change 1234`.
     fileprivate var status: String {
-        "frozen by \(self.by) since \(CalendarText.utc(self.since)): \(self.because)"
+        let place = self.cluster.map { " for cluster \($0)" } ?? ""
+        return "frozen by \(self.by)\(place) since \(CalendarText.utc(self.since)): \(self.because)"
+    }
+
+    /// Returns a description of the freeze, followed by its effect and the command that lifts it.
+    package func notice(after description: String) -> String {
+        let what = self.cluster == nil ? "anything" : "this cluster"
+        return "\(description); commands that change \(what) are blocked until '\(self.remedy)'"
     }
 }

@@ -1,0 +1,81 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Monitoring
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// Applies a changed configuration.
+extension Daemon {
+    /// Reloads the configuration, and passes it to all monitors.
+    ///
+    /// An invalid one changes nothing, and operators are notified.
+    func reload() async {
+        guard let source = self.dependencies.source else {
+            return
+        }
+        guard let (configuration, runbooks) = try? source.load() else {
+            return await self.keep("see standard error, or run 'selfheal config check'")
+        }
+        let old = self.engine.configuration
+        do throws(EngineError) {
+            guard old.http?.address == configuration.http?.address, old.http?.port == configuration.http?.port else {
+                throw EngineError("changing 'http: { listen: … }' needs a restart")
+            }
+            guard old.monitorScopes.map(old.label) == configuration.monitorScopes.map(configuration.label) else {
+                throw EngineError("adding, removing or renaming one of several clusters needs a restart")
+            }
+            try self.engine.reconfigure(configuration)
+        } catch {
+            let reason = error.message
+            Task { await self.keep(reason) }
+            return
+        }
+        source.adopted(configuration)
+        self.metrics.watch(configuration.spanningInventory)
+        // Check for lost nodes before any trigger is evaluated on the remaining ones.
+        let loss = await self.compareNodes()
+        for monitor in self.monitors {
+            monitor.current.change(runbooks, monitor.configuration, monitor.scope)
+            monitor.expectMetrics(monitor.configuration)
+            monitor.inbox.yield(.reload)
+        }
+        var seen: Set<String> = []
+        let names = runbooks.map(\.plan.runbook).filter { seen.insert($0).inserted }.joined(separator: ", ")
+        self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
+        if let loss {
+            Task { await self.notify(Self.notice(of: loss)) }
+        }
+    }
+
+    private func keep(_ reason: String) async {
+        let text = "The changed configuration is invalid, so the previous one stays in use: \(reason)"
+        self.log(.error, "configuration_kept", text)
+        await self.deliver(MonitorNotice(severity: .critical, runbook: nil, message: text))
+    }
+
+    /// Gives one monitor its part of the engine's new configuration.
+    func reconfigure(_ machine: inout MonitorMachine) async -> [MonitorEffect] {
+        let configuration = self.configuration
+        self.times.keep(configuration.inventory)
+        var effects: [MonitorEffect] = []
+        // Lost nodes cause a freeze, and the runbooks may now select from other clusters.
+        if let freezes = try? await self.engine.activeFreezes(),
+            case let freeze = freezes.freeze(of: self.current.homes), freeze != machine.freeze
+        {
+            self.daemonHealth.update { $0.isFrozen = freeze != nil }
+            effects = machine.handle(self.event(for: freeze))
+        }
+        return effects
+            + machine.reconfigure(
+                settings: configuration.watch,
+                inventory: configuration.inventory,
+                runbooks: self.current.watched,
+                zones: SystemZones.book(for: self.current.watched.map(\.plan), configuration.watch),
+                at: self.now
+            )
+    }
+}

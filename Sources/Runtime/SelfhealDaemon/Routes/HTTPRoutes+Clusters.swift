@@ -1,0 +1,50 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunVocabulary
+import SelfhealEngine
+
+/// Assigns alerts to the monitors of their clusters.
+extension HTTPRoutes {
+    /// Returns the alerts of each monitor, and the number of alerts that no monitor gets.
+    ///
+    /// `runbooks` holds the watched runbooks of each monitor.
+    func route(_ alerts: [Alert], among runbooks: [[WatchedRunbook]]) -> (routed: [[Wanted]], unmatched: Int) {
+        let router = self.monitors[0].current.router
+        var routed = runbooks.map { _ in [Wanted]() }
+        var unmatched = 0
+        for alert in alerts {
+            let concerned = runbooks.indices.flatMap { index in
+                runbooks[index].filter { $0.isConcerned(by: alert) }.map { (index: index, plan: $0.plan) }
+            }
+            var isMatched = false
+            for (index, plan) in concerned {
+                if let router, !plan.spansClusters, !plan.allSelections.isEmpty {
+                    let served = concerned.filter { $0.plan.runbook == plan.runbook }
+                    let names = served.compactMap { self.monitors[$0.index].label }
+                    let route = router.route(alert, among: names)
+                    if route == .undetermined, index == served[0].index {
+                        self.reportUndetermined(alert, for: plan.runbook, among: names)
+                    }
+                    guard self.monitors[index].label.map(AlertRouter.Route.cluster) == route else {
+                        continue
+                    }
+                }
+                routed[index].append((plan.runbook, alert))
+                isMatched = true
+            }
+            unmatched += isMatched ? 0 : 1
+        }
+        return (routed, unmatched)
+    }
+
+    private func reportUndetermined(_ alert: Alert, for runbook: String, among clusters: [String]) {
+        let text =
+            "'\(runbook)' was not started for \(alert.text), because the labels do not identify one of its clusters "
+            + "(\(clusters.joined(separator: ", "))). Add the label '\(AlertRouter.label)' with the cluster's name."
+        self.log("alert_without_cluster", text, [JSONMember("runbook", .string(runbook))])
+        self.report(MonitorNotice(severity: .warning, runbook: runbook, message: text), "no cluster for \(runbook)")
+    }
+}
