@@ -231,6 +231,7 @@ let package = Package(
 
         // Server: the control socket and HTTP.
         module("Server/SocketAPI", ["ControlAPI", "ControlSocket", "RunVocabulary"]),
+        module("Server/WebAPI"),
         wrapper("Server/ControlSocket"),
         module(
             "Server/HTTPService",

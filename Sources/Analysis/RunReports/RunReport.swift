@@ -31,7 +31,7 @@ package struct RunReport {
 
     private let binding: RunBinding
     package private(set) var chapters: [Chapter] = []
-    private var machine: RunMachine
+    package private(set) var machine: RunMachine
     /// The point at which the journal contradicts the plan, if it does.
     package private(set) var problem: String?
 
@@ -84,22 +84,25 @@ package struct RunReport {
             lines.append("in doubt     \(left.text)")
         }
         lines.append("")
-        var timeline = Timeline(of: self.run, width: style.width)
-        timeline.showsOutput = true
         let origin = start ?? requestedAt
-        for chapter in self.chapters {
-            var timelineLines = timeline.lines(for: chapter.event)
-            for effect in chapter.effects {
-                timelineLines += timeline.lines(for: effect, at: chapter.event.moment)
-            }
-            for line in timelineLines {
-                if style.isBrief, case .detail = line.weight {
-                    continue
-                }
-                lines.append(style.isAbsolute ? line.textWithTimestamp : line.text(since: origin))
-            }
+        for line in self.timeline(width: style.width) where !style.isBrief || line.weight != .detail {
+            lines.append(style.isAbsolute ? line.textWithTimestamp : line.text(since: origin))
         }
         return lines.joined(separator: "\n")
+    }
+
+    /// Returns the whole timeline, with the last lines of each command's output.
+    package func timeline(width: Int) -> [Timeline.Line] {
+        var timeline = Timeline(of: self.run, width: width)
+        timeline.showsOutput = true
+        var lines: [Timeline.Line] = []
+        for chapter in self.chapters {
+            lines += timeline.lines(for: chapter.event)
+            for effect in chapter.effects {
+                lines += timeline.lines(for: effect, at: chapter.event.moment)
+            }
+        }
+        return lines
     }
 
     /// Describes what an unfinished run is waiting for.

@@ -10,7 +10,7 @@ package import RunVocabulary
 /// It receives a run's events and effects in order, and keeps only the history that later lines need: when a step was
 /// entered, the name of each command, and the probe results.
 package struct Timeline {
-    package enum Weight {
+    package enum Weight: String {
         /// A step starts or ends, an approval is requested, or the run ends.
         case main
         /// An event within a step.
@@ -23,6 +23,12 @@ package struct Timeline {
         package var at: Instant
         package var weight: Weight
         package var text: String
+
+        package init(at: Instant, weight: Weight, text: String) {
+            self.at = at
+            self.weight = weight
+            self.text = text
+        }
     }
 
     /// The number of characters of a command or a reason that fit on a line after its prefix.
@@ -86,7 +92,9 @@ package struct Timeline {
                 let what = notice.isApprovalRequest ? "approval request " : ""
                 return Line(at: at, weight: weight, text: "\(delivery.channel): \(text) (\(what)\(notice))")
             }
-        case .observed, .probed, .voted, .clockReached: return []
+        case .voted(let step, let vote, _):
+            return vote.voided.map { Line(at: at, weight: .alarm, text: "the approval of \($0) at \(step) is void: they are no longer an approver") }
+        case .observed, .probed, .clockReached: return []
         }
     }
 
@@ -231,7 +239,7 @@ extension Action {
     /// Describes how the action ended.
     ///
     /// A request ends with an HTTP status instead of an exit status.
-    fileprivate func text(of report: CommandReport) -> String {
+    package func text(of report: CommandReport) -> String {
         guard case .request = self.command, case .exited(let status) = report.ending else {
             return report.ending.text
         }

@@ -317,6 +317,9 @@ extension Vote {
         writer.field("decision", self.decision.rawValue)
         writer.field("digest", self.digest)
         writer.field("comment", self.comment)
+        if !self.voided.isEmpty {
+            writer.field("voided", JSON.array(self.voided.map { .string($0.text) }))
+        }
         if !self.inputs.isEmpty {
             writer.field("inputs", JSON.object(self.inputs.map { JSONMember($0.key, .string($0.value)) }).canonical())
         }
@@ -333,6 +336,7 @@ extension Vote {
             digest: try reader.text("digest"),
             comment: try reader.text("comment")
         )
+        self.voided = (reader.body["voided"]?.arrayValue ?? []).compactMap(\.stringValue).map { PersonName($0) }
         for member in reader.body["inputs"]?.members ?? [] {
             self.inputs[member.name] = member.value.stringValue
         }

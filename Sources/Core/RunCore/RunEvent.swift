@@ -130,6 +130,8 @@ package struct Vote: Hashable, Sendable {
     package var comment: String
     /// The texts of the gate's inputs, by name.
     package var inputs: [String: String]
+    /// The earlier approvers who were no longer eligible when this vote was cast, and whose approvals stop counting.
+    package var voided: [PersonName] = []
 
     package init(
         person: PersonName,

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
+import RunPlan
 package import RunVocabulary
 
 /// The HTTP settings of `selfheal serve`.
@@ -34,6 +35,14 @@ package struct HTTPSettings: Hashable, Settings {
     /// The key for Alertmanager, or `nil` to accept no alerts.
     package var alertmanager: Key?
     package var webhooks: [Webhook]
+    /// The address at which users reach the server, without a final slash.
+    package var publicURL: String?
+
+    /// The public address, or else one for this machine.
+    package var baseURL: String {
+        let host = ["0.0.0.0": "127.0.0.1", "::": "::1"][self.address] ?? self.address
+        return self.publicURL ?? "http://\(WebURL.bracketed(host)):\(self.port)"
+    }
 
     package init() {
         self.init(address: "", port: 0)
@@ -52,6 +61,7 @@ extension KeyTable {
         "http",
         [
             Key("listen", .text, required: true, "A numeric address and a port, such as 127.0.0.1:9480."),
+            Key("url", .text, "The address at which users reach the daemon, such as https://selfheal.example.com. Links use it."),
             Key(
                 "alertmanager",
                 .table(.httpKey),

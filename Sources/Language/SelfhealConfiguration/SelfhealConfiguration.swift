@@ -32,10 +32,14 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var allowsSpeakingForOthers = false
     /// Whether a run's requester may approve it.
     package var requesterMayApprove = false
+    /// The permissions by role, or `nil` without `security.rbac`.
+    package var permissions: [String: [Permission]]?
     /// The monitoring settings and limits of `selfheal serve`.
     package var watch = MonitorSettings()
     /// The paths of the runbooks that the daemon starts, in file order.
     package var watchedRunbooks: [Spanned<String>] = []
+    /// The paths of the runbooks that only operators start, by name.
+    package var manualRunbooks: [Spanned<String>] = []
     /// The values of runbook settings, in file order and with unique names.
     package var settings: [GivenSetting] = []
     /// The site's defaults for runbook parameters.
@@ -245,7 +249,7 @@ extension SelfhealConfiguration {
         Key("notifications", .table(.notifications), "The notification channels."),
         Key("monitoring", section: .monitoring, \Self.watch, "The daemon's health checks."),
         Key("watch", section: .watch, \Self.watch, "The runbooks that the daemon triggers, and its guard rails."),
-        Key("http", optionalSection: .http, \Self.http, "The daemon's HTTP server, for metrics, health and alerts."),
+        Key("http", optionalSection: .http, \Self.http, "The daemon's HTTP server, for the API, metrics, health and alerts."),
         Key("logging", section: LogSettings.keys, \Self.logging, "The daemon's log."),
         Key(
             "retention",
@@ -254,7 +258,7 @@ extension SelfhealConfiguration {
             "The pruning of finished runs. By default they are kept forever."
         ),
         Key("store", .table(storeKeys), "The location of the store."),
-        Key("security", .table(securityKeys), "Rules for approvals."),
+        Key("security", .table(securityKeys), "Rules for approvals, and permissions."),
     ]
 
     private static let layer = ValueType.map(.anything).named("layer", label: "configuration")
@@ -310,6 +314,7 @@ extension SelfhealConfiguration {
                 \Self.allowsSpeakingForOthers,
                 "Whether any user may vote as another with --as. Use it only in the lab."
             ),
+            Key("rbac", .table(.rbac), "The permissions of roles."),
             Key("ssl", .table(.securitySSL), "Other tools' name for 'kafka: { tls: true }'."),
             Key("sasl", .table(.securitySASL), "Other tools' way to require 'kafka.sasl'."),
         ] + UnsupportedKeys.entries(UnsupportedKeys.security)

@@ -21,7 +21,7 @@ package enum UnsupportedKeys {
 
     package static let security: Set<String> = [
         "access_control", "audit", "authentication", "authorization", "credentials", "encryption", "network",
-        "rate_limiting", "rbac", "tls", "vault",
+        "rate_limiting", "tls", "vault",
     ]
 
     /// The equivalent in Selfheal of each key.
@@ -41,7 +41,6 @@ package enum UnsupportedKeys {
         "network": "use a firewall to restrict access, and set 'tls' and 'ca_file' on each channel",
         "plugins": "the daemon loads no plug-ins; send external measurements as alerts to 'http:'",
         "rate_limiting": "use 'watch: { limit: … }' to limit how often runs start",
-        "rbac": "assign roles under 'people:'",
         "thresholds": "set thresholds in a monitor's 'healthy:'",
         "vault": "read secrets from the environment or a file: \"${NAME}\", \"${file:PATH}\"",
     ]

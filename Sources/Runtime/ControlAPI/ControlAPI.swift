@@ -10,6 +10,8 @@ package protocol ControlAPI: Sendable {
     func perform(_ request: OperatorRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult
     /// Acts on the engine as a whole.
     func perform(_ request: DaemonRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult
+    /// Creates, lists or revokes credentials.
+    func perform(_ request: CredentialRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult
     /// Starts a run, and streams its progress until it ends or is refused.
     ///
     /// The order contains a compiled plan, so only transports on the engine's own machine may offer this operation.

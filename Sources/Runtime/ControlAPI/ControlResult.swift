@@ -17,6 +17,10 @@ package enum ControlResult: Hashable, Sendable {
     /// `remaining` describes the freezes that still apply.
     case unfrozen(previousState: String, remaining: [String] = [])
     case explanation(String)
+    /// A new token or sign-in link, which is shown only this once.
+    case credential(Secret<String>, note: String)
+    case tokens([TokenEntry])
+    case revoked(id: String)
 
     /// The result as a message for the operator.
     package var text: String {
@@ -37,6 +41,9 @@ package enum ControlResult: Hashable, Sendable {
         case .unfrozen(let previousState, let remaining):
             "freeze lifted; it was \(previousState)\(remaining.map { "; still \($0)" }.joined())"
         case .explanation(let text): text
+        case .credential(_, let note): note
+        case .tokens(let tokens): tokens.count.counted("token")
+        case .revoked(let id): "revoked \(id)"
         }
     }
 }

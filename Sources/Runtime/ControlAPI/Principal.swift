@@ -8,6 +8,9 @@ package struct Principal: Hashable, Sendable {
     package enum Authentication: Hashable, Sendable {
         /// A user of the engine's machine, as reported by the kernel.
         case unixUser(String)
+        case token(id: String)
+        case session(id: String)
+        case anonymous
     }
 
     /// The caller's name under `people:`, or else the name of the account.
@@ -20,6 +23,7 @@ package struct Principal: Hashable, Sendable {
     package let isEngineUser: Bool
     /// Whether the caller already has all the rights of the engine's user, and so may start runbooks that are not watched.
     package let isPrivileged: Bool
+    package let permissions: [Permission]
 
     package init(
         name: PersonName,
@@ -27,7 +31,8 @@ package struct Principal: Hashable, Sendable {
         authentication: Authentication,
         isListed: Bool,
         isEngineUser: Bool,
-        isPrivileged: Bool
+        isPrivileged: Bool,
+        permissions: [Permission]
     ) {
         self.name = name
         self.roles = roles
@@ -35,5 +40,26 @@ package struct Principal: Hashable, Sendable {
         self.isListed = isListed
         self.isEngineUser = isEngineUser
         self.isPrivileged = isPrivileged
+        self.permissions = permissions
+    }
+
+    /// A caller who has not signed in, and may do nothing.
+    package static let anonymous = Principal(name: "anonymous", roles: [], authentication: .anonymous, isListed: false, isEngineUser: false, isPrivileged: false, permissions: [])
+
+    /// Whether the caller may perform the action on this resource, or on some resource for `nil`.
+    package func may(_ action: Permission.Action, on resource: String?) -> Bool {
+        self.permissions.contains { $0.allows(action, on: resource) }
+    }
+
+    /// Refuses a caller who lacks a permission.
+    package func require(_ action: Permission.Action, on resource: String?) throws(ControlFailure) {
+        guard !self.may(action, on: resource) else {
+            return
+        }
+        let permission = Permission(action, on: resource ?? Permission.everything).text
+        throw ControlFailure(
+            .forbidden,
+            "\(self.name) lacks the permission '\(permission)'; grant it to one of their roles under 'security.rbac.permissions'"
+        )
     }
 }

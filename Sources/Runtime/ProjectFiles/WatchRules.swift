@@ -92,6 +92,9 @@ package enum WatchRules {
             let found = self.diagnostics(ofWatching: path, configuration, loaded.incomplete)
             loaded.diagnostics += found.filter { !loaded.diagnostics.contains($0) }
         }
+        for path in configuration.manualRunbooks {
+            loaded.diagnostics += self.firstError(of: RunbookFile.load(path.value).diagnostics, in: path)
+        }
         loaded.diagnostics = loaded.diagnostics.inSourceOrder()
         if loaded.diagnostics.hasErrors {
             loaded.configuration = nil

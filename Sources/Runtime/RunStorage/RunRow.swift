@@ -103,6 +103,9 @@ package struct RunUpdate: Hashable, Sendable {
 
 /// Selects the runs for a listing.
 package enum RunFilter: Hashable, Sendable {
+    /// The `state` of a page that stands for every run without an outcome.
+    package static let unfinishedState = "unfinished"
+
     /// Every run without an outcome, oldest first.
     case unfinished
     /// Every run in this state, oldest first.
@@ -111,4 +114,6 @@ package enum RunFilter: Hashable, Sendable {
     case latest(Int)
     /// Runs whose identifier has this prefix, newest first; at most ``JournalLimits/runsPerListing``.
     case identifierPrefix(String)
+    /// Runs that were created before a run, newest first; `state` is a state or an outcome.
+    case page(before: String?, runbooks: [String]?, state: String?, limit: Int)
 }

@@ -118,6 +118,26 @@ extension SQLiteStore {
     /// Excludes runs that are being pruned, which may be incomplete.
     private static let selectOne = selectRun + " WHERE id = ? AND state <> 'forgotten'"
 
+    private static func pageCondition(before: String?, runbooks: [String]?, state: String?, limit: Int) -> (sql: String, arguments: StatementArguments) {
+        var sql = " WHERE state <> 'forgotten'"
+        var arguments = StatementArguments()
+        if let before {
+            sql += " AND number < (SELECT number FROM run WHERE id = ?)"
+            arguments += [before]
+        }
+        if let runbooks {
+            sql += " AND runbook IN (\(databaseQuestionMarks(count: runbooks.count)))"
+            arguments += StatementArguments(runbooks)
+        }
+        if state == RunFilter.unfinishedState {
+            sql += " AND outcome IS NULL"
+        } else if let state {
+            sql += " AND ? IN (state, outcome)"
+            arguments += [state]
+        }
+        return (sql + " ORDER BY number DESC LIMIT ?", arguments + [max(0, min(limit, JournalLimits.runsPerListing))])
+    }
+
     private static func condition(_ filter: RunFilter) -> (sql: String, arguments: StatementArguments) {
         switch filter {
         case .unfinished:
@@ -129,6 +149,8 @@ extension SQLiteStore {
                 " WHERE state <> 'forgotten' ORDER BY number DESC LIMIT ?",
                 [max(0, min(count, JournalLimits.runsPerListing))]
             )
+        case .page(let before, let runbooks, let state, let limit):
+            Self.pageCondition(before: before, runbooks: runbooks, state: state, limit: limit)
         case .identifierPrefix(let prefix):
             // The greatest Unicode scalar sorts after every continuation of the prefix.
             (

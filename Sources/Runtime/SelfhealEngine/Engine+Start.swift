@@ -25,6 +25,7 @@ extension Engine {
     package func begin(
         _ binding: RunBinding,
         source: String,
+        cause: String? = nil,
         answering alert: Int64?,
         observer: any RunObserver,
         waitsForLock: @Sendable (Bool) -> Void,
@@ -32,7 +33,7 @@ extension Engine {
     ) async throws -> RunOutcome {
         guard binding.plan.locks.isEmpty else {
             // The run must be visible to others while it waits.
-            try await self.create(binding, source: source, answering: alert)
+            try await self.create(binding, source: source, cause: cause, answering: alert)
             founded()
             return try await self.drive(binding.run, observer: observer, waitsForLock: waitsForLock)
         }
@@ -46,7 +47,7 @@ extension Engine {
         let founding = StoreLog.NewRun(
             row: try self.row(of: binding, source),
             alert: alert,
-            settings: try (pin.map { [try $0.setting(of: binding.run)] } ?? []) + self.storedSettings(of: binding),
+            settings: try (pin.map { [try $0.setting(of: binding.run)] } ?? []) + self.storedSettings(of: binding, cause: cause),
             isDone: founded
         )
         return try await self.stopping(binding.run) {

@@ -55,6 +55,9 @@ package final class Engine: Sendable {
     let supervisor: LocalSupervisor
     let locks: LockManager
     let freezes: FreezeStore
+    let credentials: CredentialService
+    let keyedStarts: KeyedStarts
+    let changeFeed = ChangeFeed()
     /// The recent and in-progress changes of all runs.
     private let ledger = SharedLedger()
     private let encodingCache = EncodingCache()
@@ -65,6 +68,9 @@ package final class Engine: Sendable {
     /// The log reader, if this engine keeps a log.
     let logReader: Mutex<LogReader?> = Mutex(nil)
     package let clock = SystemWallClock()
+
+    /// The number of characters of a trigger's reason that are stored with its run.
+    private static let causeLimit = 4_000
 
     package static let socketName = "control.sock"
     /// The number of attempts to resume a run that operators modify concurrently.
@@ -114,6 +120,8 @@ package final class Engine: Sendable {
         }
         self.locks = LockManager(store: self.store) { SystemWallClock().now }
         self.freezes = FreezeStore(store: self.store)
+        self.credentials = CredentialService(store: self.store)
+        self.keyedStarts = KeyedStarts(store: self.store)
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
@@ -191,8 +199,8 @@ package final class Engine: Sendable {
     // MARK: Runs
 
     /// Persists a new run, together with the answer to its alert, without starting it.
-    package func create(_ binding: RunBinding, source: String, answering alert: Int64? = nil) async throws {
-        let (row, settings) = (try self.row(of: binding, source), try self.storedSettings(of: binding))
+    package func create(_ binding: RunBinding, source: String, cause: String? = nil, answering alert: Int64? = nil) async throws {
+        let (row, settings) = (try self.row(of: binding, source), try self.storedSettings(of: binding, cause: cause))
         try await self.store.createRun(row, first: [], answering: alert, settings: settings)
         self.state.withLock { state in
             if state.fresh.count < Self.freshLimit {
@@ -202,9 +210,12 @@ package final class Engine: Sendable {
     }
 
     /// Returns the values that are stored together with a new run.
-    func storedSettings(of binding: RunBinding) throws -> [StoreSetting] {
-        let clusters = RunClusters(of: binding)
-        return clusters == RunClusters() ? [] : [try StateKeys.clusters(ofRun: binding.run.text).setting(clusters)]
+    func storedSettings(of binding: RunBinding, cause: String?) throws -> [StoreSetting] {
+        let (clusters, run) = (RunClusters(of: binding), binding.run.text)
+        return [
+            clusters == RunClusters() ? nil : try StateKeys.clusters(ofRun: run).setting(clusters),
+            try cause.map { try StateKeys.cause(ofRun: run).setting($0.prefix(Self.causeLimit).printableLines) },
+        ].compactMap { $0 }
     }
 
     func row(of binding: RunBinding, _ source: String) throws -> RunRow {
@@ -450,35 +461,6 @@ extension Engine.Settings {
                 service: NotificationService(directory: try configuration.directory(over: transfer))
             )
         )
-    }
-}
-
-/// A run that this engine drives.
-private struct DrivenRun: ReachableRun {
-    let handle: RunDriver.Handle
-    let locks: LockManager
-    let watch: AttachedDaemon?
-
-    var id: RunID {
-        self.handle.run
-    }
-
-    func machine() async throws -> RunMachine {
-        guard let machine = await self.handle.snapshot() else {
-            throw EngineError("run \(self.id) has just stopped; try again")
-        }
-        return machine
-    }
-
-    func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool {
-        await self.handle.submit(event)
-    }
-
-    func prepareToBegin() async throws -> String? {
-        if let obstacle = await self.watch?.admit(self.id) {
-            return obstacle
-        }
-        return try await self.locks.begin(self.id)
     }
 }
 

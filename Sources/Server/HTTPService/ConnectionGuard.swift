@@ -217,7 +217,10 @@ final class ConnectionGuard: ChannelDuplexHandler {
                 head.headers.replaceOrAdd(name: "Connection", value: "close")
             }
             context.write(Self.wrapOutboundOut(.head(head)), promise: promise)
-        case .body: context.write(data, promise: promise)
+        case .body:
+            // A stream gets the time again for each part. Its writer pauses while the client does not read.
+            self.wait(self.limits.answerTime, context)
+            context.write(data, promise: promise)
         case .end:
             // The write may synchronously deliver the next request.
             self.phase = self.isLast ? .leaving : .idle
@@ -252,11 +255,13 @@ final class ConnectionGuard: ChannelDuplexHandler {
     private func refuse(_ status: Int, _ message: String, _ context: ChannelHandlerContext) {
         let request: HTTPRequest? = if case .reading(let head, _) = self.phase { HTTPRequest(head) } else { nil }
         self.hooks.refused(request, HTTPAnswer(status, message))
+        let plain = HTTPAnswer(status, message + "\n")
+        let answer = request.map { self.hooks.format($0, plain) } ?? plain
         self.phase = .leaving
         self.wait(self.limits.answerTime, context)
-        let body = ByteBuffer(string: message + "\n")
+        let body = ByteBuffer(bytes: answer.body)
         let headers: HTTPHeaders = [
-            "Content-Type": "text/plain; charset=utf-8",
+            "Content-Type": answer.contentType,
             "Content-Length": "\(body.readableBytes)",
             "Connection": "close",
         ]

@@ -10,6 +10,8 @@ package struct HTTPRequest: Hashable, Sendable {
     package var body: [UInt8]
     /// The values of the `{name}` parts of the route's path.
     package var parameters: [String: String] = [:]
+    /// The decoded query, with the last value of each name.
+    package var query: [String: String] = [:]
 
     package init(method: String, path: String, headers: [HTTPHeader] = [], body: [UInt8] = []) {
         self.method = method
@@ -25,6 +27,14 @@ package struct HTTPRequest: Hashable, Sendable {
     }
 }
 
+extension HTTPRequest {
+    /// Returns the value of a cookie, or `nil` if it is absent.
+    package func cookie(_ name: String) -> String? {
+        let pairs = self.headers.filter { $0.name == "cookie" }.flatMap { $0.value.split(separator: ";") }
+        return pairs.map { $0.drop { $0 == " " } }.first { $0.hasPrefix("\(name)=") }.map { String($0.dropFirst(name.count + 1)) }
+    }
+}
+
 package struct HTTPHeader: Hashable, Sendable {
     package var name: String
     package var value: String
@@ -35,11 +45,15 @@ package struct HTTPHeader: Hashable, Sendable {
     }
 }
 
-package struct HTTPAnswer: Hashable, Sendable {
+package struct HTTPAnswer: Sendable {
     package var status: Int
     package var contentType: String
     package var headers: [HTTPHeader]
     package var body: [UInt8]
+    /// Text that is sent in place of the body as it arrives.
+    ///
+    /// The connection is closed if nothing is sent for ``HTTPLimits/answerTime``.
+    package var stream: AsyncStream<String>?
 
     package init(
         _ status: Int,
@@ -61,7 +75,7 @@ package struct HTTPAnswer: Hashable, Sendable {
 
 /// Hooks that let the server's owner influence a request before it reaches its handler.
 ///
-/// Both functions run on the event loop and must not block.
+/// The functions run on the event loop and must not block.
 package struct HTTPHooks: Sendable {
     package enum LargeBody: Sendable {
         case allow(bytes: Int)
@@ -72,6 +86,9 @@ package struct HTTPHooks: Sendable {
     package var largeBody: @Sendable (HTTPRequest) -> LargeBody? = { _ in nil }
     /// Reports a request that was refused without the handler; the head is `nil` if it could not be read.
     package var refused: @Sendable (HTTPRequest?, HTTPAnswer) -> Void = { _, _ in }
+
+    /// Changes the format of such a refusal, if its head could be read.
+    package var format: @Sendable (HTTPRequest, HTTPAnswer) -> HTTPAnswer = { $1 }
 
     package init() {}
 }

@@ -53,7 +53,7 @@ struct RouteTable: Sendable {
         let answer = HTTPAnswer(405, "method not allowed; use \(allowed)\n", headers: [HTTPHeader("Allow", allowed)])
         return { request in
             hooks.refused(request, answer)
-            return answer
+            return hooks.format(request, answer)
         }
     }
 
@@ -86,6 +86,9 @@ extension Request {
         for (name, value) in parameters {
             request.parameters[String(name)] = String(value)
         }
+        for (name, value) in self.uri.queryParameters {
+            request.query[String(name)] = String(value)
+        }
         let answer = await handler(request)
         var response = Response(
             status: HTTPResponse.Status(code: answer.status),
@@ -94,6 +97,10 @@ extension Request {
         response.headers[.contentType] = answer.contentType
         // The response to HEAD states the length of the body that it leaves out.
         response.headers[.contentLength] = String(answer.body.count)
+        if let stream = answer.stream, self.method != .head {
+            response.body = ResponseBody(asyncSequence: stream.map { ByteBuffer(string: $0) })
+            response.headers[.contentLength] = nil
+        }
         for header in answer.headers {
             if let name = HTTPField.Name(header.name) {
                 response.headers.append(HTTPField(name: name, value: header.value))

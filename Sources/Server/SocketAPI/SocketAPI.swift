@@ -29,6 +29,9 @@ package struct SocketAPI: Sendable {
             case "freeze", "unfreeze", "why":
                 let request: DaemonRequest = try JSONDecoding.decode(from: body)
                 return Self.reply(try await OperatorAnswer { try await self.api.perform(request, as: self.principal) })
+            case "createToken", "listTokens", "revokeToken", "loginLink":
+                let request: CredentialRequest = try JSONDecoding.decode(from: body)
+                return Self.reply(try await OperatorAnswer { try await self.api.perform(request, as: self.principal) })
             default:
                 let request: OperatorRequest = try JSONDecoding.decode(from: body)
                 return Self.reply(try await OperatorAnswer { try await self.api.perform(request, as: self.principal) })

@@ -3,6 +3,7 @@
 
 package import ControlAPI
 package import ControlSocket
+import RunVocabulary
 
 /// The request that starts a run, as it is sent over the socket.
 package enum StartRunRequest: Hashable, Sendable, Codable {
@@ -17,15 +18,20 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
     package var digest: String?
     /// The gate's inputs, in the answer to a `question`.
     package var inputs: [QuestionInput]?
+    /// A new token or sign-in link.
+    package var credential: String?
+    package var tokens: [TokenEntry]?
 
     /// Performs a request, and turns a ``ControlFailure`` into a refusal; other errors are thrown.
     package init(_ request: () async throws -> ControlResult) async throws {
         do {
             let result = try await request()
             self = .done(result.text)
-            if case .question(_, _, _, let digest, let inputs) = result {
-                self.digest = digest
-                self.inputs = inputs
+            switch result {
+            case .question(_, _, _, let digest, let inputs): (self.digest, self.inputs) = (digest, inputs)
+            case .credential(let secret, _): self.credential = secret.reveal()
+            case .tokens(let tokens): self.tokens = tokens
+            default: break
             }
         } catch let failure as ControlFailure {
             self = .refused(failure.text)

@@ -9,6 +9,7 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI
+import WebAPI
 
 /// The arguments that `approve` and `deny` share.
 struct VoteArguments: ParsableArguments {
@@ -35,12 +36,29 @@ struct VoteArguments: ParsableArguments {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var remote: ServerOption
+
     func validate() throws {
         if let digest = self.digest, digest.count < Gate.shortDigestLength {
             throw ValidationError(
                 "--digest needs at least \(Gate.shortDigestLength) digits; copy it from the approval request"
             )
         }
+    }
+
+    /// Returns the client for `--server`, or `nil` without it.
+    func client() throws -> RemoteClient? {
+        let client = try self.remote.client()
+        guard client == nil || self.other == nil else {
+            throw ValidationError("--as does not work with --server; the token identifies you")
+        }
+        return client
+    }
+
+    /// Votes through the API, for the question that is open now unless a digest is given.
+    func send(_ route: String, digest: String?, inputs: [String: String]? = nil, to client: RemoteClient) async throws {
+        let digest = if let digest { digest } else { try await client.gate(at: self.step, of: self.run).digest }
+        try await client.confirm(["runs", self.run, route], VoteBody(digest: digest, step: self.step, comment: self.comment, inputs: inputs))
     }
 
     func send(
@@ -87,59 +105,48 @@ struct Approve: AsyncParsableCommand {
     var yes = false
 
     func validate() throws {
-        _ = try self.givenInputs()
-    }
-
-    private func givenInputs() throws -> [String: String] {
-        var values: [String: String] = [:]
-        for word in self.inputs {
-            let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-            guard parts.count == 2 else {
-                throw ValidationError("--input needs NAME=VALUE, not '\(word)'")
-            }
-            guard values.updateValue(parts[1], forKey: parts[0]) == nil else {
-                throw ValidationError("--input \(parts[0]) is given twice")
-            }
-        }
-        return values
+        _ = try self.inputs.namedValues(of: "--input")
     }
 
     func run() async throws {
-        let configuration = try self.vote.configuration.loadForOperator()
         var digest = self.vote.digest
-        var inputs = try self.givenInputs()
-        if digest == nil, Terminal.isInteractive {
-            (digest, inputs) = try await self.showQuestion(configuration, given: inputs)
+        var inputs = try self.inputs.namedValues(of: "--input")
+        let isAsked = digest == nil && Terminal.isInteractive
+        if let client = try self.vote.client() {
+            if isAsked {
+                let gate = try await client.gate(at: self.vote.step, of: self.vote.run)
+                (digest, inputs) = (gate.digest, try await self.confirm(gate.question, gate.inputs.map(\.question), given: inputs))
+            }
+            return try await self.vote.send("approve", digest: digest, inputs: inputs, to: client)
+        }
+        let configuration = try self.vote.configuration.loadForOperator()
+        if isAsked {
+            let request = OperatorRequest.question(run: self.vote.run, step: self.vote.step)
+            let question = try await OperatorOptions.answer(configuration) { line throws(EngineError) in try await line.send(request) }
+            (digest, inputs) = (question.digest, try await self.confirm(question.text, question.inputs ?? [], given: inputs))
         }
         try await self.vote.send(.granted, digest: digest, inputs: inputs, configuration)
         await StoreState(configuration: configuration).printFreezeNotice()
     }
 
-    /// Shows the open question, asks for the inputs and for confirmation, and returns the question's digest and the inputs.
-    private func showQuestion(
-        _ configuration: SelfhealConfiguration,
-        given: [String: String]
-    ) async throws -> (String?, [String: String]) {
-        let request = OperatorRequest.question(run: self.vote.run, step: self.vote.step)
-        let question = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
-            try await line.send(request)
-        }
-        Terminal.printMessage(question.text.printableLines)
+    /// Shows a question, asks for its inputs and for confirmation, and returns the inputs.
+    private func confirm(_ question: String, _ asked: [QuestionInput], given: [String: String]) async throws -> [String: String] {
+        Terminal.printMessage(question.printableLines)
         // A shell makes a typed command the leader of the foreground process group. A command in a script is not, and must not block.
         guard !self.yes, tcgetpgrp(STDIN_FILENO) == getpid() else {
-            return (question.digest, given)
+            return given
         }
         func ask(_ prompt: String) -> String? {
             Terminal.write(prompt, to: STDERR_FILENO)
             return readLine()
         }
-        guard let inputs = await (question.inputs ?? []).values(given: given, ask: ask),
+        guard let inputs = await asked.values(given: given, ask: ask),
             ["y", "yes"].contains(ask("Approve? [yes/no] ")?.lowercased().filter { !$0.isWhitespace })
         else {
             Terminal.printMessage("No vote was cast. To refuse the request, use 'selfheal deny'.")
             throw ExitCode.negativeResult
         }
-        return (question.digest, inputs)
+        return inputs
     }
 }
 
@@ -152,6 +159,23 @@ struct Deny: AsyncParsableCommand {
     @OptionGroup var vote: VoteArguments
 
     func run() async throws {
+        if let client = try self.vote.client() {
+            return try await self.vote.send("deny", digest: self.vote.digest, to: client)
+        }
         try await self.vote.send(.denied, digest: self.vote.digest, try self.vote.configuration.loadForOperator())
+    }
+}
+
+extension GateDetail {
+    fileprivate var question: String {
+        let agreed = self.inputs.compactMap { input in input.agreed.map { " \(input.name)=\($0)" } }.joined()
+        let earlier = "\nApproved by \(self.approvedBy.joined(separator: " and "))\(agreed.isEmpty ? "" : " with\(agreed)")"
+        return "The run is waiting for approval at '\(self.step)':\n\(self.message)\(self.approvedBy.isEmpty ? "" : earlier)"
+    }
+}
+
+extension ValueField {
+    fileprivate var question: QuestionInput {
+        QuestionInput(name: self.name, expectation: self.expectation, defaultText: self.defaultText, agreedText: self.agreed)
     }
 }

@@ -7,6 +7,7 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI
+import WebAPI
 
 /// Helpers for the commands that send a request to a run.
 enum OperatorOptions {
@@ -77,7 +78,12 @@ struct Cancel: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var remote: ServerOption
+
     func run() async throws {
+        if let client = try self.remote.client() {
+            return try await client.confirm(["runs", self.run, "cancel"], CancelBody(reason: self.because))
+        }
         let request = OperatorRequest.cancel(run: self.run, because: self.because)
         let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
         let answer = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
@@ -118,6 +124,8 @@ struct Settle: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var remote: ServerOption
+
     func validate() throws {
         if self.happened == self.didNotHappen {
             throw ValidationError("give either --happened or --not-happened")
@@ -128,6 +136,10 @@ struct Settle: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if let client = try self.remote.client() {
+            let body = SettleBody(step: self.step, target: self.target, happened: self.happened, reason: self.because)
+return try await client.confirm(["runs", self.run, "settle"], body)
+        }
         try await OperatorOptions.send(
             .settle(
                 run: self.run,

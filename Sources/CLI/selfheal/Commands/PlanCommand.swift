@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Glibc
 import Monitoring
 import RunCore
@@ -25,10 +26,12 @@ struct PlanCommand: AsyncParsableCommand {
     /// Commands are never shortened.
     fileprivate static let room = max(60, Terminal.width(of: STDOUT_FILENO) - 30)
 
-    @Argument(help: "The runbook's file.")
+    @Argument(help: "The runbook's file, or with --server its name.")
     var file: String
 
     @OptionGroup var configuration: ConfigurationOption
+
+    @OptionGroup var remote: ServerOption
 
     @OptionGroup var cluster: ClusterOption
 
@@ -39,6 +42,10 @@ struct PlanCommand: AsyncParsableCommand {
     var format = OutputFormat.text
 
     func run() async throws {
+        if let client = try self.remote.client() {
+            let options = RunOptions(cluster: self.cluster.name, parameters: try self.parameters.namedValues(of: "--param"))
+return try await client.printPlan(of: self.file, options, self.format)
+        }
         let (all, incomplete) =
             try self.configuration.standalone(toRun: self.file).map { ($0, [IncompleteChannel]()) }
             ?? self.configuration.loadWithIncompleteChannels()
@@ -78,7 +85,7 @@ struct PlanCommand: AsyncParsableCommand {
             }
             let indent = String(repeating: "    ", count: step.depth)
             Terminal.output("\(indent)\(step.heading)")
-            for line in step.details + step.routes(in: plan) {
+            for line in step.details(room: Self.room) + step.routes(in: plan, room: Self.room) {
                 // The further lines of a multi-line argument must not look like steps.
                 let parts = line.printableLines.split(separator: "\n", omittingEmptySubsequences: false)
                 Terminal.output("\(indent)    \(parts.joined(separator: "\n\(indent)            | "))")
@@ -163,127 +170,6 @@ extension PlanCommand {
     }
 }
 
-extension PlanPreview.Step {
-    var heading: String {
-        let effect: String
-        switch self.state.action {
-        case .run, .request:
-            let kind = self.state.action.acting?.effect ?? .changes
-            effect = kind.isMutating ? "  CHANGES: \(kind.rawValue)" : "  reads"
-        case .probe, .wait: effect = "  reads"
-        case .call(let action): effect = "  of \(action.runbook)"
-        case .parallel(let action):
-            let needed = action.join.needed(of: action.branches.count)
-            effect = "  \(needed) of \(action.branches.map(\.name).joined(separator: ", "))"
-        case .approve, .notify, .choose, .forEach, .set, .pause, .finish: effect = ""
-        }
-        let bound = self.worst == PlanPreview.endless ? "  no time limit" : "  at most \(self.worst)"
-        let time = self.worst == .zero ? "" : bound
-        let title = self.state.title.map { "  \($0)" } ?? ""
-        return "\(self.state.step) (\(self.state.action.verb), line \(self.state.place.line))\(effect)\(time)\(title)"
-    }
-
-    var details: [String] {
-        var lines: [String] = []
-        if self.isUndo {
-            lines.append("undo    runs if the run fails and is rolled back")
-        }
-        if let when = self.state.when {
-            lines.append("when    \(when.text.shortened(to: PlanCommand.room))")
-        }
-        switch self.targets {
-        case .nodes(let nodes):
-            if self.commands.isEmpty {
-                lines.append(
-                    "on      \(nodes.isEmpty ? "no node: refused" : nodes.map(\.text).joined(separator: ", "))"
-                )
-            }
-        case .computed(let expression, let most, _):
-            lines.append("on      \(expression.shortened(to: PlanCommand.room)), at most \(most.counted("node"))")
-            for command in self.possible {
-                let who = command.targets.map(\.text).joined(separator: ", ")
-                lines.append("send    \(who), if selected: \(command.command.line(with: command.setting))")
-            }
-        case nil:
-            if case .forEach(let loop) = self.state.action {
-                let count = self.elements.map { $0 == 1 ? "1 element" : "\($0) elements" } ?? "number known at run time"
-                lines.append("for     \(loop.elements.text.shortened(to: PlanCommand.room)): \(count)")
-            }
-        }
-        for command in self.commands {
-            lines.append(
-                "send    \(command.target?.text ?? "this machine"): \(command.command.line(with: command.setting))"
-            )
-        }
-        if case .run(let action) = self.state.action, case .script(let script, _) = action.command {
-            let body = script.dropLast(script.hasSuffix("\n") ? 1 : 0)
-            lines += body.split(separator: "\n", omittingEmptySubsequences: false).map { "        | \($0)" }
-        }
-        if let words = self.probeCommand {
-            let verb = self.state.action.acting == nil ? "probe " : "verify"
-            let user =
-                if case .user(let become)? = self.state.action.probe?.become { " (as user \(become.user))" } else { "" }
-            lines.append("\(verb)  ssh: \(ShellWords.join(words))\(user)")
-        }
-        if case .run(let action) = self.state.action, (self.targets?.most ?? 0) > 1 {
-            let alone = self.state.require == nil || action.batch.size == .number(1)
-            lines.append("batch   \(action.batch.summary)\(alone ? "" : "; one at a time, because of 'require'")")
-        }
-        if let require = self.state.require {
-            lines.append("only if \(require.text.shortened(to: PlanCommand.room))")
-        }
-        if case .approve(let action) = self.state.action {
-            let who = action.from.map(\.text).joined(separator: ", ")
-            lines.append(
-                "needs   \(action.needed.counted("approval")) from \(who); \(action.onTimeout.rawValue) "
-                    + "after \(action.timeout) without an answer"
-            )
-            for input in action.inputs ?? [] {
-                lines.append("asks    \(input.valuesFrom.map { "\(input.name): one of \($0.text)" } ?? input.line)")
-            }
-        }
-        if case .notify(let action) = self.state.action {
-            lines.append("notify  \(action.channels.joined(separator: ", "))")
-        }
-        return lines
-    }
-}
-
-extension PlanPreview.Step {
-    /// Describes the step's routes, except those to the next step.
-    func routes(in plan: Plan) -> [String] {
-        func name(_ destination: Destination) -> String {
-            switch destination {
-            case .state(let index): plan[self.region].states[index].step.text
-            case .end: "the end"
-            case .fail: "the run fails"
-            }
-        }
-        var lines: [String] = []
-        if case .choose(let action) = self.state.action {
-            lines += action.branches.map {
-                "->      \(name($0.next))  if \($0.when.text.shortened(to: PlanCommand.room))"
-            }
-            lines.append("->      \(name(action.otherwise))  otherwise")
-            if let unknown = action.ifUnknown {
-                lines.append("->      \(name(unknown))  if a condition is unknown")
-            }
-        }
-        let routes = self.state.routes
-        let others = [
-            ("refused", routes.refused), ("timed out", routes.timedOut), ("failed", routes.failed),
-            ("in doubt", routes.inDoubt ?? .fail),
-        ].filter { $0.1 != .fail && $0.1 != routes.succeeded }
-        var shown: [Destination] = []
-        for (_, destination) in others where !shown.contains(destination) {
-            shown.append(destination)
-            let causes = others.filter { $0.1 == destination }.map(\.0).joined(separator: ", ")
-            lines.append("->      \(name(destination))  if \(causes)")
-        }
-        return lines
-    }
-}
-
 extension RegionRole {
     /// The heading for steps that run outside the normal order.
     fileprivate var title: String? {
@@ -296,10 +182,6 @@ extension RegionRole {
 }
 
 extension Action.Command {
-    fileprivate func line(with setting: Action.Setting) -> String {
-        self.headline + (setting.details.isEmpty ? "" : "  (\(setting.details.joined(separator: ", ")))")
-    }
-
     fileprivate func json(with setting: Action.Setting) -> [JSONMember] {
         let environment = setting.environment.map { JSONMember($0.name, .string($0.value)) }
         return [

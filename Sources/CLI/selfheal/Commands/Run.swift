@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Glibc
 import ProjectFiles
 import RunCore
@@ -25,10 +26,12 @@ struct Run: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "The runbook's file.")
+    @Argument(help: "The runbook's file, or with --server its name.")
     var file: String
 
     @OptionGroup var configuration: ConfigurationOption
+
+    @OptionGroup var remote: ServerOption
 
     @OptionGroup var cluster: ClusterOption
 
@@ -54,6 +57,13 @@ struct Run: AsyncParsableCommand {
     var anyway = false
 
     func run() async throws {
+        if let client = try self.remote.client() {
+            guard !self.dryRun, self.parameterFiles.isEmpty else {
+throw ValidationError("--dry-run and --param-file work only on the daemon's machine; 'selfheal plan' works with --server")
+}
+let parameters = try self.parameters.namedValues(of: "--param")
+return try await client.run(self.file, RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway), isQuiet: self.quiet)
+        }
         let all = try self.configuration.standalone(toRun: self.file) ?? self.configuration.load()
         let configuration = try all.selectingOrExit(self.cluster.name)
         let binding = try PreparedRun.load(

@@ -123,7 +123,7 @@ struct Serve: AsyncParsableCommand {
 
     private func logMonitoredRunbooks(_ configuration: SelfhealConfiguration, _ runbooks: [Daemon.Runbook]) {
         func names(_ scope: MonitorScope) -> String {
-            runbooks.filter { $0.scope == scope }.map(\.plan.runbook).joined(separator: ", ")
+            runbooks.filter { $0.scope == scope && !$0.isManual }.map(\.plan.runbook).joined(separator: ", ")
         }
         for cluster in configuration.clusters {
             let (nodes, own) = (cluster.nodes.count { $0.monitor != nil }, names(.cluster(cluster.home)))
@@ -187,77 +187,5 @@ struct Serve: AsyncParsableCommand {
             source.resume()
             return source
         }
-    }
-}
-
-struct FreezeCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "freeze",
-        abstract: "Block all triggers and all commands that change something, until 'unfreeze'.",
-        discussion: """
-            The freeze applies to every run of this store, or with --cluster to one cluster, and survives restarts. \
-            A blocked step fails and follows its failure route. \
-            Probes continue. Commands that are already running are not stopped; use 'selfheal \
-            cancel' for that.
-            """
-    )
-
-    @Option(
-        name: [.customLong("reason"), .customLong("because"), .customLong("comment")],
-        help: "The reason, which is shown wherever the freeze blocks something."
-    )
-    var because: String
-
-    @OptionGroup var configuration: ConfigurationOption
-
-    @OptionGroup var cluster: ClusterFilter
-
-    func validate() throws {
-        guard self.because.contains(where: { !$0.isWhitespace }) else {
-            throw ValidationError("give a reason with --reason; it is shown to everyone whom the freeze blocks")
-        }
-    }
-
-    func run() async throws {
-        try await OperatorOptions.send(
-            .freeze(because: self.because, cluster: self.cluster.name),
-            self.configuration,
-            evenIfWrong: true
-        )
-    }
-}
-
-struct Unfreeze: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "unfreeze", abstract: "Lift the freeze.")
-
-    @OptionGroup var configuration: ConfigurationOption
-
-    @OptionGroup var cluster: ClusterFilter
-
-    func run() async throws {
-        try await OperatorOptions.send(self.cluster.name.map { .unfreezeCluster($0) } ?? .unfreeze, self.configuration)
-    }
-}
-
-struct Why: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "why",
-        abstract: "Explain why a runbook did or did not start.",
-        discussion: "Needs a running daemon. Without a name, it explains every watched runbook."
-    )
-
-    @Argument(help: "The runbook's name.")
-    var runbook: String?
-
-    @OptionGroup var configuration: ConfigurationOption
-
-    @OptionGroup var cluster: ClusterFilter
-
-    func run() async throws {
-        try await OperatorOptions.send(
-            .why(runbook: self.runbook, cluster: self.cluster.name),
-            self.configuration,
-            evenIfWrong: true
-        )
     }
 }

@@ -22,6 +22,8 @@ struct Runs: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var remote: ServerOption
+
     @OptionGroup var cluster: ClusterFilter
 
     @Option(parsing: .unconditional, help: "The number of runs, at least 1.")
@@ -37,6 +39,9 @@ struct Runs: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if let client = try self.remote.client() {
+            return try await client.printRuns(cluster: self.cluster.name, limit: self.limit, self.format)
+        }
         let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
         let store = try JournalReader.open(configuration)
         let status = StoreState(configuration: configuration)
@@ -93,6 +98,8 @@ struct Show: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
+    @OptionGroup var remote: ServerOption
+
     @Flag(help: "Leave out the details of each step.")
     var brief = false
 
@@ -103,6 +110,9 @@ struct Show: AsyncParsableCommand {
     var format = OutputFormat.text
 
     func run() async throws {
+        if let client = try self.remote.client() {
+            return try await client.printRun(self.run, isBrief: self.brief, isAbsolute: self.absolute, self.format)
+        }
         let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
         let store = try JournalReader.open(configuration)
         let summary = try await store.reporting { store -> RunSummary? in

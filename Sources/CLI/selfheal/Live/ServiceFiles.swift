@@ -49,7 +49,7 @@ final class ServiceFiles: Sendable {
         {
             self.found.withLock { found in
                 found.configuration = loaded.sought
-                found.runbooks = (loaded.configuration?.watchedRunbooks.map(\.value) ?? []) + self.runbooks
+                found.runbooks = (loaded.configuration?.runbookPaths ?? []) + self.runbooks
             }
         }
         return self.state
@@ -100,9 +100,10 @@ final class ServiceFiles: Sendable {
         var loaded: [Daemon.Runbook] = []
         var names: [String] = []
         var isWrong = false
-        for path in configuration.watchedRunbooks.map(\.value) + self.runbooks {
+        let watched = configuration.watchedRunbooks.map(\.value) + self.runbooks
+        for path in configuration.runbookPaths + self.runbooks {
             do {
-                let served = try self.runbooks(at: path, configuration)
+                let served = try self.runbooks(at: path, isManual: !watched.contains(path), configuration)
                 loaded += served
                 names += served.prefix(1).map(\.plan.runbook)
             } catch let refusal as Refusal {
@@ -112,7 +113,7 @@ final class ServiceFiles: Sendable {
                 isWrong = true
             }
         }
-        self.found.withLock { $0.runbooks = configuration.watchedRunbooks.map(\.value) + self.runbooks }
+        self.found.withLock { $0.runbooks = configuration.runbookPaths + self.runbooks }
         for name in Set(names) where names.count(where: { $0 == name }) > 1 {
             Terminal.printMessage("two of the watched runbooks are called '\(name)'")
             isWrong = true
@@ -136,13 +137,18 @@ final class ServiceFiles: Sendable {
     }
 
     /// Returns a runbook once for each monitor that watches it.
-    private func runbooks(at path: String, _ configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
+    private func runbooks(at path: String, isManual: Bool, _ configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
         let file = RunbookFile.load(path)
         guard let written = file.plan else {
             Terminal.printMessage(DiagnosticRenderer(files: file.files).render(file.diagnostics))
             throw file.failure
         }
         let plan = try PreparedRun.settle(written, by: configuration)
+        guard !isManual else {
+            var runbook = Daemon.Runbook(plan: plan, parameters: [:], source: file.file.text)
+            runbook.isManual = true
+            return [runbook]
+        }
         if let obstacle = WatchRules.obstacle(toWatching: plan, configuration) {
             throw Refusal(text: obstacle)
         }
@@ -186,4 +192,10 @@ final class ServiceFiles: Sendable {
         return objection
     }
 
+}
+
+extension SelfhealConfiguration {
+    fileprivate var runbookPaths: [String] {
+        (self.watchedRunbooks + self.manualRunbooks).map(\.value)
+    }
 }

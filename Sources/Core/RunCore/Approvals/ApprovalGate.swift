@@ -48,6 +48,7 @@ package struct ApprovalGate: Hashable, Sendable {
         guard moment < self.gate.deadline else {
             return .tooLate
         }
+        self.void(vote.voided)
         if let refusal = self.refusal(of: vote) {
             return .ignored(refusal)
         }
@@ -65,7 +66,14 @@ package struct ApprovalGate: Hashable, Sendable {
         return self.granted.count >= self.gate.needed ? .granted(by: self.granted) : .counted(have: self.granted.count)
     }
 
-    private func refusal(of vote: Vote) -> VoteRefusal? {
+    /// Withdraws the approvals of these people.
+    package mutating func void(_ people: [PersonName]) {
+        self.granted.removeAll(where: people.contains)
+        self.agreed = self.granted.isEmpty ? [] : self.agreed
+    }
+
+    /// Returns the reason that a vote would not count, apart from its inputs.
+    package func refusal(of vote: Vote) -> VoteRefusal? {
         guard vote.digest == self.gate.digest else {
             return .otherDigest
         }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
+package import RunPlan
 package import RunVocabulary
 
 extension Gate {
@@ -10,6 +10,11 @@ extension Gate {
 
     package var shortDigest: String {
         String(Self.digits(of: self.digest).prefix(Self.shortDigestLength))
+    }
+
+    /// The steps that can change something once the gate is approved.
+    package var affectedStates: [StateID] {
+        self.touches.map(\.state)
     }
 
     /// Whether `quoted` is this gate's digest, or at least its first ``shortDigestLength`` digits.

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
+import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -15,6 +16,7 @@ extension ConfigurationReader {
 
     func http(_ reader: inout MappingReader, _ stored: HTTPSettings) -> HTTPSettings? {
         let listen = reader.text("listen")
+        let url = reader.text("url").flatMap(self.publicURL)
         let alertmanager = reader.take("alertmanager")
         let key = alertmanager.flatMap { self.key($0, "'alertmanager'") }
         let webhooks = (reader.named("webhooks", "a mapping of names to their keys") ?? []).compactMap { name, node in
@@ -35,7 +37,16 @@ extension ConfigurationReader {
         var settings = stored
         (settings.address, settings.port) = (address, port)
         (settings.alertmanager, settings.webhooks) = (key, webhooks)
+        settings.publicURL = url
         return settings
+    }
+
+    private func publicURL(_ text: Spanned<String>) -> String? {
+        guard let url = WebURL(text.value), url.target == "/", !url.hasUserInfo else {
+            self.sink.report(.unknownWord(text.value, for: "url", at: text.span, known: ["https://HOST", "https://HOST:PORT", "http://HOST:PORT"]))
+            return nil
+        }
+        return text.value.hasSuffix("/") ? String(text.value.dropLast()) : text.value
     }
 
     /// Reads `system: { metrics: { port: … } }`, which serves `/metrics`, `/health` and `/ready` on all addresses and

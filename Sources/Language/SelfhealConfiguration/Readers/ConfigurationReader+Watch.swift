@@ -73,7 +73,11 @@ extension ConfigurationReader {
         }
         self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)
-        return (reader.texts("runbooks") ?? []).map { path in
+        return self.runbookPaths("runbooks", &reader)
+    }
+
+    func runbookPaths(_ key: String, _ reader: inout MappingReader) -> [Spanned<String>] {
+        (reader.texts(key) ?? []).map { path in
             BuiltinPath.name(in: path.value) == nil ? Spanned(self.directories.resolve(path), at: path.span) : path
         }
     }

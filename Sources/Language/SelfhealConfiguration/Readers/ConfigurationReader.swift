@@ -62,6 +62,7 @@ struct ConfigurationReader {
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
         reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
         reader.section("watch") { section, _ in
+            site.manualRunbooks = self.runbookPaths("manual", &section)
             site.watchedRunbooks = self.watch(&section, reachable, &site.watch, &load)
         }
         let vantage = self.checked(monitoring.vantage, cluster)
@@ -127,6 +128,7 @@ struct ConfigurationReader {
     private func security(_ root: inout MappingReader, _ site: inout SelfhealConfiguration) {
         root.section("security") { security, _ in
             self.skip(UnsupportedKeys.security, &security)
+            site.permissions = self.permissions(&security)
             security.section("ssl") { ssl, _ in
                 let reason = "to trust your own CA, set 'kafka: { tls: { ca_file: … } }'"
                 self.expect("verify_certificates", is: true, &ssl, because: reason)

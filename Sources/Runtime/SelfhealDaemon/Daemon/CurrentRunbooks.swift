@@ -13,6 +13,7 @@ final class CurrentRunbooks: Sendable {
     private struct State {
         var watched: [WatchedRunbook]
         var sources: [String: String]
+        let loaded: [LoadedRunbook]
 
         var homes: [String?]
         var locks: [String: [PlanLock]] = [:]
@@ -20,7 +21,8 @@ final class CurrentRunbooks: Sendable {
 
         init(_ all: [Daemon.Runbook], _ configuration: SelfhealConfiguration, _ scope: MonitorScope) {
             let (inventory, settings) = (configuration.inventory, configuration.watch)
-            let runbooks = all.filter { $0.scope == scope }
+            let runbooks = all.filter { $0.scope == scope && !$0.isManual }
+            self.loaded = all.map { LoadedRunbook(plan: $0.plan, source: $0.source, scope: $0.isManual ? nil : $0.scope) }
             self.homes = [scope.home]
             self.watched = runbooks.map { runbook in
                 var watched = WatchedRunbook(
@@ -75,6 +77,11 @@ final class CurrentRunbooks: Sendable {
     /// The router of alerts, which only the default cluster's monitor has, and only if there are several clusters.
     var router: AlertRouter? {
         self.state.withLock { $0.router }
+    }
+
+    /// The runbooks of all monitors, and those that only operators start.
+    var loaded: [LoadedRunbook] {
+        self.state.withLock { $0.loaded }
     }
 
     var watched: [WatchedRunbook] {

@@ -38,7 +38,7 @@ extension Daemon {
                     inbox.yield(.event(event))
                 },
                 settled: { inbox.yield(.event(.runSettled($0, at: clock.now))) },
-                watches: { [current = self.current] plan in current.watched.contains { $0.plan.digest == plan.digest }
+                watches: { [current = self.current] plan in (current.watched.map(\.plan) + current.loaded.filter { $0.scope == nil }.map(\.plan)).contains { $0.digest == plan.digest }
                 },
                 nextRun: self.dependencies.nextRun,
                 execute: { run in
@@ -46,6 +46,8 @@ extension Daemon {
                 }
             )
         monitor.homes = { [current = self.current] in current.homes }
+        monitor.runbooks = { [current = self.current] in current.loaded }
+        monitor.health = { [metrics = self.metrics] in metrics.health }
         self.engine.attach(monitor, as: self.scope)
     }
 }

@@ -8,6 +8,7 @@ import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import WebAPI
 
 /// The daemon's HTTP listener.
 extension Daemon {
@@ -35,7 +36,11 @@ extension Daemon {
         _ port: Int,
         _ httpRoutes: HTTPRoutes
     ) async throws(HTTPServerError) -> HTTPServer {
-        try await HTTPServer.start(address: address, port: port, hooks: httpRoutes.hooks, routes: httpRoutes.table) {
+        var (limits, hooks) = (HTTPLimits(), httpRoutes.hooks)
+        // Event streams stay open, and must not take the places of alerts and probes.
+        limits.connections += Engine.eventStreamLimit
+        hooks.format = { WebAPI.owns($0) ? WebAPI.problem(from: $1) : $1 }
+        return try await HTTPServer.start(address: address, port: port, limits: limits, hooks: hooks, routes: httpRoutes.table) {
             httpRoutes.notFound($0)
         }
     }

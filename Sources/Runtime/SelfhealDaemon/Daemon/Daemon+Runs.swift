@@ -32,6 +32,7 @@ extension Daemon {
             let outcome = try await self.engine.begin(
                 binding,
                 source: self.current.source(of: name),
+                cause: launch.reason,
                 answering: launch.alert?.number,
                 observer: observer,
                 waitsForLock: self.waits(of: run)

@@ -92,6 +92,8 @@ package struct Daemon: Sendable {
         package var objection: String?
         /// The monitor that watches it; a runbook that serves several clusters is listed once for each.
         package var scope = MonitorScope.main
+        /// Whether only operators start it, so that no monitor watches it.
+        package var isManual = false
 
         package init(plan: Plan, parameters: [String: Fact], source: String, objection: String? = nil) {
             self.plan = plan

@@ -167,6 +167,11 @@ package final class DaemonMetrics: Sendable {
         self.state.withLock { $0.healthChecks[key]?.add(seconds) }
     }
 
+    /// The health of the nodes that have been probed, by name.
+    var health: [String: HealthModel.Health] {
+        self.state.withLock { $0.health }
+    }
+
     func isNow(_ node: NodeName, _ health: HealthModel.Health) {
         self.state.withLock { state in
             if state.types[node.text] != nil {

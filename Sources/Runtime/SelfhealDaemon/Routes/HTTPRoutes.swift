@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import HTTPService
 import Monitoring
 import Notifications
@@ -10,6 +11,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 import SystemIO
+import WebAPI
 
 /// The daemon's HTTP routes.
 ///
@@ -49,11 +51,14 @@ struct HTTPRoutes: Sendable {
             HTTPRoute(["GET", "HEAD"], "/health") { _ in self.health() },
             HTTPRoute(["GET", "HEAD"], "/ready") { _ in self.readiness() },
             HTTPRoute(["POST"], "/webhooks/{name}") { await self.webhook($0.parameters["name"] ?? "", $0) },
-        ] + Self.alertPaths.map { HTTPRoute(["POST"], $0) { await self.alertmanager($0) } }
+        ] + Self.alertPaths.map { HTTPRoute(["POST"], $0) { await self.alertmanager($0) } } + WebAPI(self.engine).routes
     }
 
     func notFound(_ request: HTTPRequest) -> HTTPAnswer {
-        let routes = "/metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME"
+        guard !WebAPI.owns(request) else {
+            return WebAPI.problem(from: HTTPAnswer(404, "not found; \(WebAPI.prefix)/openapi.json lists the routes"))
+        }
+        let routes = "/api/v1, /metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME"
         return self.refused(request, HTTPAnswer(404, "not found; available paths: \(routes)\n"))
     }
 

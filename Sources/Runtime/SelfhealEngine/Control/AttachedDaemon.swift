@@ -27,6 +27,10 @@ package struct AttachedDaemon: Sendable {
 
     /// Returns the homes of the clusters whose freezes stop its triggers.
     package var homes: @Sendable () -> [String?] = { [nil] }
+    /// Returns the runbooks that operators may start by name, for all monitors.
+    package var runbooks: @Sendable () -> [LoadedRunbook] = { [] }
+    /// Returns the health of the nodes that have been probed, by name, for all monitors.
+    package var health: @Sendable () -> [String: HealthModel.Health] = { [:] }
 
     package init(
         explain: @escaping @Sendable (_ runbook: String?) async -> String?,
@@ -46,5 +50,19 @@ package struct AttachedDaemon: Sendable {
         self.watches = watches
         self.nextRun = nextRun
         self.execute = execute
+    }
+}
+
+/// A runbook that the daemon has loaded.
+package struct LoadedRunbook: Sendable {
+    package let plan: Plan
+    package let source: String
+    /// The monitor that watches it, or `nil` if only operators start it.
+    package let scope: MonitorScope?
+
+    package init(plan: Plan, source: String, scope: MonitorScope?) {
+        self.plan = plan
+        self.source = source
+        self.scope = scope
     }
 }

@@ -43,6 +43,7 @@ extension Engine: ControlAPI {
         as principal: Principal
     ) async throws(ControlFailure) -> ControlResult {
         if case .why(let runbook, let cluster) = request, self.monitor(.main) != nil {
+            try principal.require(.read, on: runbook ?? Permission.everything)
             return .explanation(try await self.explain(runbook, inCluster: cluster))
         }
         do {
@@ -57,6 +58,10 @@ extension Engine: ControlAPI {
         } catch {
             throw ControlFailure(describing: error)
         }
+    }
+
+    package func perform(_ request: CredentialRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
+        try await ControlFailure.describing { try await self.credentials.perform(request, as: principal, in: self.configuration) }
     }
 
     /// Asks the monitors that concern a cluster, or all of them; with several clusters, each line names its own.
@@ -86,6 +91,7 @@ extension Engine: ControlAPI {
     }
 
     package func log(_ request: LogRequest, as principal: Principal) throws(ControlFailure) -> AsyncStream<String> {
+        try principal.require(.read, on: Permission.everything)
         guard let reader = self.logReader.withLock({ $0 }) else {
             throw ControlFailure(
                 .noDaemon,
@@ -109,6 +115,15 @@ extension ControlFailure {
         .noDaemon,
         "no daemon is running on this store; start one with 'selfheal serve'"
     )
+
+    /// Runs `body`, and turns its errors into failures.
+    static func describing<Result>(_ body: () async throws -> Result) async throws(ControlFailure) -> Result {
+        do {
+            return try await body()
+        } catch {
+            throw ControlFailure(describing: error)
+        }
+    }
 
     init(describing error: any Error) {
         let described = EngineError(describing: error)

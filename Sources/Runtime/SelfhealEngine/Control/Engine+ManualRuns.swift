@@ -22,6 +22,11 @@ package struct ManualRun: Sendable {
 /// Accepts manual runs while the daemon is running.
 extension Engine {
     package func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
+        await self.start(order, named: nil, as: principal)
+    }
+
+    /// Starts a run with a given id, or with a new one.
+    func start(_ order: ManualRunOrder, named id: RunID?, as principal: Principal) async -> AsyncStream<RunProgress> {
         let follower = RunFollower()
         do throws(ControlFailure) {
             let configuration = try self.configuration.cluster(named: order.cluster)
@@ -34,7 +39,7 @@ extension Engine {
                     "the engine of this store is not a daemon and does not accept other runs"
                 )
             }
-            let binding = try await self.bind(order, for: principal, in: configuration, watch)
+            let binding = try await self.bind(order, named: id ?? watch.nextRun(), for: principal, in: configuration, watch)
             let run = ManualRun(
                 binding: binding,
                 source: order.source,
@@ -55,11 +60,13 @@ extension Engine {
     /// The client is untrusted, so its checks are repeated.
     private func bind(
         _ order: ManualRunOrder,
+        named id: RunID,
         for principal: Principal,
         in configuration: SelfhealConfiguration,
         _ watch: AttachedDaemon
     ) async throws(ControlFailure) -> RunBinding {
         try principal.requireOperator()
+        try principal.require(.start, on: order.plan.runbook)
         let settled = ResolvedPlan(order.plan, by: configuration)
         guard !settled.diagnostics.hasErrors else {
             throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))
@@ -70,14 +77,14 @@ extension Engine {
                 .forbidden,
                 "'\(order.plan.runbook)' is not watched or differs from the watched version, so only the "
                     + "engine's user may start it",
-                help: "the watched runbooks are listed under 'watch: { runbooks: […] }' in the configuration"
+                help: "the watched runbooks are listed under 'watch: { runbooks: […], manual: […] }' in the configuration"
             )
         }
         if let mismatch = order.mismatch {
             throw ControlFailure(.invalid, mismatch)
         }
         let binding = RunBinding(
-            run: watch.nextRun(),
+            run: id,
             plan: settled.plan,
             parameters: order.parameters,
             inventory: configuration.inventory(for: settled.plan),

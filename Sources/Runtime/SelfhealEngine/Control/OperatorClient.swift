@@ -49,15 +49,25 @@ package struct OperatorClient: Sendable {
         if case .why = request {
             return .refused(ControlFailure.noDaemon.text)
         }
+        return try await self.askStore { store in
+            try await FreezeStore(store: store).perform(request, as: self.configuration.localPrincipal, in: self.configuration)
+        }
+    }
+
+    /// Sends a request about credentials, which works without an engine too.
+    package func send(_ request: CredentialRequest) async throws(EngineError) -> OperatorAnswer {
+        if let answer = try await self.ask(request) {
+            return answer
+        }
+        return try await self.askStore { store in
+            try await CredentialService(store: store).perform(request, as: self.configuration.localPrincipal, in: self.configuration)
+        }
+    }
+
+    private func askStore(_ body: (any Store) async throws -> ControlResult) async throws(EngineError) -> OperatorAnswer {
         do {
             let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
-            let answer = try await OperatorAnswer {
-                try await FreezeStore(store: store).perform(
-                    request,
-                    as: self.configuration.localPrincipal,
-                    in: self.configuration
-                )
-            }
+            let answer = try await OperatorAnswer { try await body(store) }
             await store.close()
             return answer
         } catch {

@@ -3,6 +3,7 @@
 
 package import ControlAPI
 package import RunCore
+import RunPlan
 package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
@@ -30,12 +31,10 @@ extension ReachableRun {
 /// The same rules apply in the engine, which gets the peer's user from the kernel, and in a command that opens an idle
 /// store.
 package struct OperatorService: Sendable {
-    private let people: [Person]
-    private let allowsSpeakingForOthers: Bool
+    private let configuration: SelfhealConfiguration
 
     package init(configuration: SelfhealConfiguration) {
-        self.people = configuration.people
-        self.allowsSpeakingForOthers = configuration.allowsSpeakingForOthers
+        self.configuration = configuration
     }
 
     /// Acts on a run.
@@ -46,9 +45,12 @@ package struct OperatorService: Sendable {
         as principal: Principal,
         on run: any ReachableRun
     ) async throws -> ControlResult {
+        if !principal.may(request.action, on: Permission.everything) {
+            try principal.require(request.action, on: try await run.machine().binding.plan.runbook)
+        }
         switch request {
         case .question(_, let step):
-            if !self.allowsSpeakingForOthers {
+            if !self.configuration.allowsSpeakingForOthers {
                 try principal.requireOperator()
             }
             return try GateChoice(step: step, digest: nil).gate(in: try await run.machine(), of: run.id).question(
@@ -81,14 +83,14 @@ package struct OperatorService: Sendable {
             try principal.requireListed()
             return (principal.name, principal.roles)
         }
-        guard self.allowsSpeakingForOthers else {
+        guard self.configuration.allowsSpeakingForOthers, case .unixUser = principal.authentication else {
             throw ControlFailure(
                 .forbidden,
                 "acting as another person needs 'security.speak_for_others', which is meant only for the lab"
             )
         }
-        guard let person = self.people.first(where: { $0.name.text == other }) else {
-            let known = self.people.map(\.name.text).sorted().joined(separator: ", ")
+        guard let person = self.configuration.people.first(where: { $0.name.text == other }) else {
+            let known = self.configuration.people.map(\.name.text).sorted().joined(separator: ", ")
             throw ControlFailure(.notFound, "unknown person '\(other)'; available: \(known)")
         }
         return (person.name, person.roles)
@@ -104,8 +106,10 @@ package struct OperatorService: Sendable {
 
     private func vote(_ cast: Cast, at choice: GateChoice, of run: any ReachableRun) async throws -> ControlResult {
         let machine = try await run.machine()
-        let open = try choice.gate(in: machine, of: run.id)
+        var open = try choice.gate(in: machine, of: run.id)
         let gate = open.gate
+        let voided = self.configuration.ineligibleApprovers(of: open)
+        open.void(voided)
         // Not journaled: in a journal, a vote that matches no gate is an error.
         guard choice.digest.map(gate.hasDigest) ?? true else {
             throw ControlFailure(
@@ -115,7 +119,7 @@ package struct OperatorService: Sendable {
             )
         }
         let step = gate.step
-        let vote = Vote(
+        var draft = Vote(
             person: cast.name,
             roles: cast.roles,
             decision: cast.decision == .granted ? .granted : .denied,
@@ -123,6 +127,8 @@ package struct OperatorService: Sendable {
             comment: cast.comment,
             inputs: cast.decision == .granted ? try open.inputs(from: cast.inputs) : [:]
         )
+        draft.voided = voided
+        let vote = draft
         let forecast = try Self.notes(of: machine) { .voted(step, vote, at: $0) }
         if machine.awaitsStartApproval, forecast.contains(where: { $0.lets(step) }),
             let obstacle = try await run.prepareToBegin()
@@ -200,6 +206,26 @@ package struct OperatorService: Sendable {
         let effects = try copy.handle(event(SystemWallClock().now))
         return effects.compactMap { effect in
             if case .note(let note) = effect { note } else { nil }
+        }
+    }
+}
+
+extension SelfhealConfiguration {
+    /// Returns the people who approved a gate and have since been removed, or have lost the role that it asks for.
+    func ineligibleApprovers(of open: ApprovalGate) -> [PersonName] {
+        open.grantedBy.filter { name in
+            !self.people.contains { $0.name == name && open.gate.from.contains(where: $0.fits) }
+        }
+    }
+}
+
+extension OperatorRequest {
+    fileprivate var action: Permission.Action {
+        switch self {
+        case .question: .read
+        case .vote: .approve
+        case .cancel: .cancel
+        case .settle: .settle
         }
     }
 }

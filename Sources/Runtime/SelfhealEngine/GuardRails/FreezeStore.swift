@@ -72,6 +72,12 @@ package final class FreezeStore: Sendable {
         changed: (_ old: Freezes, _ new: Freezes) -> Void = { _, _ in }
     ) async throws -> ControlResult {
         try principal.requireOperator()
+        switch request {
+        case .freeze(_, let name?), .unfreezeCluster(let name):
+            try principal.require(.freeze, on: (try? configuration.cluster(named: name))?.inventory.clusterName ?? name)
+        case .freeze, .unfreeze: try principal.require(.freeze, on: Permission.everything)
+        case .why: break
+        }
         while self.isBusy.exchange(true, ordering: .acquiring) {
             try await Task.sleep(for: .milliseconds(5), clock: .continuous)
         }

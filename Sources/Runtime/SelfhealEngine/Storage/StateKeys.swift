@@ -16,6 +16,14 @@ enum StateKeys {
     /// The name under which hosts keep this store's receipts.
     static let receiptFamily = StateKey(text: "receipts family")
 
+    static let credentials = StateKey<[Credential]>(json: "credentials")
+    static let idempotencyKeys = StateKey<[KeyedStart]>(json: "idempotency keys")
+
+    /// The reason that a trigger started a run; no host has this name, and the key is pruned with the run.
+    static func cause(ofRun run: String) -> StateKey<String> {
+        StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(cause)", prefix: "cause"))
+    }
+
     /// The last time, in Unix milliseconds, at which a daemon was monitoring.
     static func watchedUntil(_ scope: MonitorScope) -> StateKey<Int64> {
         StateKey(rebuildableJSON: scope.stored("watched_until"))

@@ -1,0 +1,138 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import ControlAPI
+import RunReports
+import RunVocabulary
+import WebAPI
+
+/// The commands that read or follow runs through the API; with `--format json` they print its answer.
+extension RemoteClient {
+    private static let pollInterval = Duration.milliseconds(500)
+    private static let maxPage = 500
+
+    func printRuns(cluster: String?, limit: Int, _ format: OutputFormat) async throws {
+        var runs: [RunEntry] = []
+        var before: String?
+        repeat {
+            let size = cluster == nil ? min(limit - runs.count, Self.maxPage) : Self.maxPage
+            let page: RunPage = try await self.get(["runs"], query: ["cluster": cluster, "before": before, "limit": "\(size)"])
+            (runs, before) = (Array((runs + page.runs).prefix(limit)), page.next)
+        } while before != nil && runs.count < limit
+        guard format == .text else {
+            return Terminal.output(try JSONEncoding.encode(runs).prettyText)
+        }
+        var table = TextTable(["RUN", "RUNBOOK", "STATE", "REQUESTED BY", "STARTED", "CLUSTER"])
+        for run in runs {
+            let started = CalendarText.utc(Instant(milliseconds: run.createdAt))
+            table.add([run.run, run.runbook, run.outcome ?? run.state, run.requestedBy, started, run.clusters.joined(separator: ", ")])
+        }
+        runs.isEmpty ? Terminal.printMessage("there are no runs yet") : Terminal.output(table.text.printableLines)
+    }
+
+    func printRun(_ id: String?, isBrief: Bool, isAbsolute: Bool, _ format: OutputFormat) async throws {
+        let newest: RunPage? = id == nil ? try await self.get(["runs"], query: ["limit": "1"]) : nil
+        guard let id = id ?? newest?.runs.first?.run else {
+            Terminal.printMessage("there are no runs yet")
+            throw ExitCode.negativeResult
+        }
+        var run: RunDetail = try await self.get(["runs", id], query: ["from": "0"])
+        while run.timeline.count < run.timelineLength {
+            let known = run.timeline
+            run = try await self.get(["runs", id], query: ["from": "\(known.count)"])
+            run.timeline = known + run.timeline
+        }
+        guard format == .text else {
+            return Terminal.output(try JSONEncoding.encode(run).prettyText)
+        }
+        let (entry, parameters) = (run.summary, run.parameters.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" })
+        let head = [
+            "run          \(entry.run)", "runbook      \(entry.runbook): \(entry.title)",
+            "requested    by \(entry.requestedBy) at \(CalendarText.utc(Instant(milliseconds: entry.createdAt)))",
+            run.cause.map { "cause        \($0)" }, "cluster      \(entry.clusters.joined(separator: ", "))",
+            parameters.isEmpty ? nil : "parameters   \(parameters.joined(separator: ", "))",
+            "outcome      \(entry.outcome ?? "unfinished: \(entry.state)")", "",
+        ]
+        let lines = run.timeline.filter { !isBrief || $0.weight != Timeline.Weight.detail.rawValue }
+            .map { isAbsolute ? $0.line.textWithTimestamp : $0.line.text(since: Instant(milliseconds: entry.createdAt)) }
+        Terminal.output((head.compactMap { $0 } + lines).joined(separator: "\n").printableLines)
+    }
+
+    func printPlan(of runbook: String, _ options: RunOptions, _ format: OutputFormat) async throws {
+        let plan: PlanOutline = try await self.post(["runbooks", runbook, "plan"], options)
+        guard format == .text else {
+            return Terminal.output(try JSONEncoding.encode(plan).prettyText)
+        }
+        var lines = ["\(plan.runbook), plan \(plan.digest)", ""]
+        for step in plan.steps {
+            let indent = String(repeating: "    ", count: step.depth)
+            let region = ["on_failure", "finally"].contains(step.region) ? "\(step.region): " : ""
+            lines += ["\(indent)\(region)\(step.heading)"] + step.lines.map { "\(indent)    " + $0.replacing("\n", with: "\n\(indent)            | ") }
+        }
+        lines += ["", "best time: \(Milliseconds(plan.bestMilliseconds)), if nothing goes wrong"]
+        lines += ["worst time: \(plan.worstMilliseconds.map { Milliseconds($0).description } ?? "no limit")"]
+        Terminal.output(lines.joined(separator: "\n").printableLines)
+    }
+
+    /// Starts a run and follows it to its end; the run continues if this command is interrupted.
+    func run(_ runbook: String, _ options: RunOptions, isQuiet: Bool) async throws {
+        var entry: RunEntry = try await self.post(["runbooks", runbook, "start"], options)
+        Terminal.printMessage("run \(entry.run): \(entry.runbook); it continues without this terminal")
+        var shown = 0
+        while true {
+            let run: RunDetail = try await self.get(["runs", entry.run], query: ["from": "\(shown)"])
+            for line in isQuiet ? [] : run.timeline {
+                Terminal.printMessage(line.line.text(since: Instant(milliseconds: entry.createdAt)).printableLines)
+            }
+            (entry, shown) = (run.summary, shown + run.timeline.count)
+            if shown >= run.timelineLength {
+                guard entry.outcome == nil, entry.state != "stopped" else {
+                    break
+                }
+                try await Task.sleep(for: Self.pollInterval, clock: .continuous)
+            }
+        }
+        Terminal.output("\(entry.run) \(entry.outcome ?? entry.state)")
+        guard let outcome = entry.outcome.flatMap(RunOutcome.init) else {
+            throw ExitCode.weFailed
+        }
+        guard [.succeeded, .notNeeded].contains(outcome) else {
+            throw ExitCode.negativeResult
+        }
+    }
+
+    /// Returns the open gate with this step, or the only one.
+    func gate(at step: String?, of id: String) async throws -> GateDetail {
+        let gates = (try await self.get(["runs", id]) as RunDetail).gates
+        guard let gate = gates.first(where: { $0.step == step || step == nil && gates.count == 1 }) else {
+            let names = gates.map { "'\($0.step)'" }.joined(separator: ", ")
+            Terminal.printMessage(gates.isEmpty ? "run \(id) is not waiting for approval" : "name one of the open gates: \(names)".printable)
+            throw ExitCode.negativeResult
+        }
+        return gate
+    }
+}
+
+extension TimelineLine {
+    fileprivate var line: Timeline.Line {
+        Timeline.Line(at: Instant(milliseconds: self.at), weight: Timeline.Weight(rawValue: self.weight) ?? .main, text: self.text)
+    }
+}
+
+extension [String] {
+    /// Parses the values of a repeatable option that takes `name=value`.
+    func namedValues(of option: String) throws -> [String: String] {
+        var values: [String: String] = [:]
+        for word in self {
+            let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map { String($0) }
+            guard parts.count == 2 else {
+                throw ValidationError("\(option) needs NAME=VALUE, not '\(word)'")
+            }
+            guard values.updateValue(parts[1], forKey: parts[0]) == nil else {
+                throw ValidationError("\(option) \(parts[0]) is given twice")
+            }
+        }
+        return values
+    }
+}

@@ -1,0 +1,111 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import CurlTransfer
+import ProjectFiles
+import RunPlan
+import RunVocabulary
+import WebAPI
+
+/// The options of commands that can act on a daemon on another machine.
+struct ServerOption: ParsableArguments {
+    @Option(help: ArgumentHelp("Use the daemon at this address, with the token in SELFHEAL_TOKEN. Overrides SELFHEAL_SERVER.", valueName: "url"))
+    var server: String?
+
+    @Option(help: ArgumentHelp("With --server, read the token from this file.", valueName: "file"))
+    var tokenFile: String?
+
+    @Option(help: ArgumentHelp("With --server, trust the certificate authorities in this file.", valueName: "file"))
+    var caFile: String?
+
+    /// Returns the client, or `nil` if the command is to use the local configuration.
+    func client() throws -> RemoteClient? {
+        guard let address = self.server ?? Environment["SELFHEAL_SERVER"].flatMap({ $0.isEmpty ? nil : $0 }) else {
+            guard self.tokenFile == nil, self.caFile == nil else {
+                throw ValidationError("--token-file and --ca-file need --server")
+            }
+            return nil
+        }
+        guard WebURL(address)?.hasUserInfo == false else {
+            throw ValidationError("--server needs an address such as https://selfheal.example.com")
+        }
+        var token = Environment["SELFHEAL_TOKEN"]
+        if let file = self.tokenFile {
+            guard case .success(let bytes) = TextFile.read(file) else {
+                throw ValidationError("cannot read the token file '\(file)'")
+            }
+            token = String(decoding: bytes, as: UTF8.self)
+        }
+        guard let word = token?.split(whereSeparator: \.isWhitespace).first else {
+            throw ValidationError("set SELFHEAL_TOKEN or give --token-file; 'selfheal token create' on the daemon's machine makes a token")
+        }
+        return RemoteClient(address: address.hasSuffix("/") ? String(address.dropLast()) : address, token: Secret(String(word)), authorities: self.caFile)
+    }
+}
+
+/// Calls the HTTP API of a daemon, and ends the command with the usual exit status if that fails.
+struct RemoteClient {
+    private static let timeout = Duration.seconds(30)
+    private static let responseLimit = 64 << 20
+
+    let address: String
+    fileprivate let token: Secret<String>
+    fileprivate let authorities: String?
+    private let transfer = CurlTransfer()
+
+    fileprivate init(address: String, token: Secret<String>, authorities: String?) {
+        self.address = address
+        self.token = token
+        self.authorities = authorities
+    }
+
+    func get<Result: Decodable>(_ path: [String], query: KeyValuePairs<String, String?> = [:]) async throws -> Result {
+        let pairs = query.compactMap { name, value in value.map { "\(name)=\(Self.escaped($0))" } }
+        return try await self.send("GET", path, pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&"), body: nil)
+    }
+
+    func post<Result: Decodable>(_ path: [String], _ body: some Encodable) async throws -> Result {
+        try await self.send("POST", path, "", body: try JSONEncoding.encode(body).bytes)
+    }
+
+    /// Posts a request and prints the daemon's confirmation.
+    func confirm(_ path: [String], _ body: some Encodable) async throws {
+        Terminal.output((try await self.post(path, body) as Confirmation).message.printableLines)
+    }
+
+    private func send<Result: Decodable>(_ method: String, _ path: [String], _ query: String, body: [UInt8]?) async throws -> Result {
+        let request = HTTPRequest(
+            method: method,
+            url: "\(self.address)\(WebAPI.prefix)/\(path.map(Self.escaped).joined(separator: "/"))\(query)",
+            headers: [HTTPHeader("Authorization", "Bearer \(self.token.reveal())"), HTTPHeader("Content-Type", "application/json")],
+            body: body, timeout: Self.timeout, responseLimit: Self.responseLimit, trustedAuthorities: self.authorities
+        )
+        let response: HTTPResponse
+        do throws(TransferError) {
+            response = try await self.transfer.perform(request)
+        } catch {
+            let doubt = body == nil ? "" : "; check whether the request took effect before you repeat it"
+            Terminal.printMessage("no answer from \(self.address): \(error.message)\(doubt)")
+            throw ExitCode.weFailed
+        }
+        let json = (try? JSON(parsing: response.body, limits: JSONLimits(bytes: Self.responseLimit))) ?? .null
+        if (200..<300).contains(response.status), let result: Result = try? JSONDecoding.decode(from: json) {
+            return result
+        }
+        guard let problem: Problem = try? JSONDecoding.decode(from: json) else {
+            Terminal.printMessage("\(self.address) answered with status \(response.status), but not as a Selfheal daemon; check --server")
+            throw ExitCode.weFailed
+        }
+        Terminal.printMessage(problem.detail.printableLines)
+        throw problem.status == 400 ? ExitCode.askedWrongly : problem.status < 500 ? ExitCode.negativeResult : ExitCode.weFailed
+    }
+
+    private static func escaped(_ text: String) -> String {
+        text.utf8.map { byte in
+            let character = Character(Unicode.Scalar(byte))
+            let isPlain = character.isASCII && (character.isLetter || character.isNumber) || "-_".contains(character)
+            return isPlain ? String(character) : "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+        }.joined()
+    }
+}

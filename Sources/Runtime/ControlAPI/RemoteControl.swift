@@ -1,0 +1,43 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+/// The operations that a daemon offers to callers on other machines, in addition to those of ``ControlAPI``.
+///
+/// Remote callers name a runbook that the daemon has loaded, and never send a plan. Every result contains only what the caller may read.
+package protocol RemoteControl: ControlAPI {
+    // MARK: Sign-in
+
+    /// Returns the holder of an API token, or `nil` if it is unknown, expired or revoked, or its person was removed.
+    func principal(ofToken token: Secret<String>) async throws(ControlFailure) -> Principal?
+    func principal(ofSession session: Secret<String>) async throws(ControlFailure) -> Principal?
+    /// Exchanges the code of a sign-in link for a session, once.
+    func startSession(withLink code: Secret<String>) async throws(ControlFailure) -> Session?
+    func endSession(_ session: Secret<String>) async throws(ControlFailure)
+
+    // MARK: Reading
+
+    func nodes(as principal: Principal) async throws(ControlFailure) -> [NodeStatus]
+    func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus]
+    func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry]
+    func runbook(_ name: String, as principal: Principal) async throws(ControlFailure) -> RunbookDetail
+    func plan(_ runbook: String, _ options: RunOptions, as principal: Principal) async throws(ControlFailure) -> PlanOutline
+    func runs(_ query: RunQuery, as principal: Principal) async throws(ControlFailure) -> RunPage
+    /// Returns a run with its timeline from a line on, or with the end of its timeline for `nil`.
+    func run(_ id: String, from line: Int?, as principal: Principal) async throws(ControlFailure) -> RunDetail
+    /// Streams changes until the caller stops reading, or falls too far behind.
+    func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<Change>
+
+    // MARK: Starting
+
+    /// Starts a run and returns once it is stored.
+    ///
+    /// A repeated request with the same idempotency key returns the same run.
+    func start(
+        _ runbook: String,
+        _ options: RunOptions,
+        idempotencyKey: String?,
+        as principal: Principal
+    ) async throws(ControlFailure) -> RunEntry
+}

@@ -1,0 +1,262 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// A run in a listing; times are Unix milliseconds.
+package struct RunEntry: Hashable, Sendable, Codable {
+    package var run: String
+    package var runbook: String
+    package var title: String
+    package var state: String
+    package var outcome: String?
+    package var requestedBy: String
+    package var createdAt: Int64
+    package var updatedAt: Int64
+    package var clusters: [String]
+    /// The number of journal records, which grows with every event.
+    package var records: Int64
+
+    package init(run: String, runbook: String, title: String, state: String, outcome: String? = nil, requestedBy: String, createdAt: Int64, updatedAt: Int64, clusters: [String], records: Int64) {
+        self.run = run
+        self.runbook = runbook
+        self.title = title
+        self.state = state
+        self.outcome = outcome
+        self.requestedBy = requestedBy
+        self.createdAt = createdAt
+        self.updatedAt = updatedAt
+        self.clusters = clusters
+        self.records = records
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case run = "run"
+        case runbook = "runbook"
+        case title = "title"
+        case state = "state"
+        case outcome = "outcome"
+        case requestedBy = "requested_by"
+        case createdAt = "created_at"
+        case updatedAt = "updated_at"
+        case clusters = "clusters"
+        case records = "records"
+    }
+}
+
+/// Selects a page of runs, newest first.
+package struct RunQuery: Hashable, Sendable, Codable {
+    package var runbook: String?
+    /// A state, an outcome, or `unfinished`.
+    package var state: String?
+    package var cluster: String?
+    /// The `next` of the previous page.
+    package var before: String?
+    package var limit: Int?
+
+    package init(runbook: String? = nil, state: String? = nil, cluster: String? = nil, before: String? = nil, limit: Int? = nil) {
+        self.runbook = runbook
+        self.state = state
+        self.cluster = cluster
+        self.before = before
+        self.limit = limit
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case runbook = "runbook"
+        case state = "state"
+        case cluster = "cluster"
+        case before = "before"
+        case limit = "limit"
+    }
+}
+
+/// A page of runs.
+package struct RunPage: Hashable, Sendable, Codable {
+    package var runs: [RunEntry]
+    /// The `before` of the next page, or `nil` on the last one.
+    package var next: String?
+
+    package init(runs: [RunEntry], next: String? = nil) {
+        self.runs = runs
+        self.next = next
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case runs = "runs"
+        case next = "next"
+    }
+}
+
+/// A run with its pending questions and part of its timeline.
+package struct RunDetail: Hashable, Sendable, Codable {
+    package var summary: RunEntry
+    /// The reason that a trigger started it, with the values at that time.
+    package var cause: String?
+    /// The reason for its outcome.
+    package var reason: String?
+    package var parameters: [String: String]
+    /// The latest outcome of each step that was entered, or `running`.
+    package var steps: [String: String]
+    package var gates: [GateDetail]
+    package var doubts: [DoubtDetail]
+    /// The latest commands, oldest first.
+    package var commands: [CommandDetail]
+    package var omittedCommands: Int
+    package var timeline: [TimelineLine]
+    package var timelineLength: Int
+    /// The point at which the journal contradicts the plan.
+    package var problem: String?
+
+    package init(summary: RunEntry, cause: String? = nil, reason: String? = nil, parameters: [String: String], steps: [String: String], gates: [GateDetail], doubts: [DoubtDetail], commands: [CommandDetail], omittedCommands: Int, timeline: [TimelineLine], timelineLength: Int, problem: String? = nil) {
+        self.summary = summary
+        self.cause = cause
+        self.reason = reason
+        self.parameters = parameters
+        self.steps = steps
+        self.gates = gates
+        self.doubts = doubts
+        self.commands = commands
+        self.omittedCommands = omittedCommands
+        self.timeline = timeline
+        self.timelineLength = timelineLength
+        self.problem = problem
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case summary = "summary"
+        case cause = "cause"
+        case reason = "reason"
+        case parameters = "parameters"
+        case steps = "steps"
+        case gates = "gates"
+        case doubts = "doubts"
+        case commands = "commands"
+        case omittedCommands = "omitted_commands"
+        case timeline = "timeline"
+        case timelineLength = "timeline_length"
+        case problem = "problem"
+    }
+}
+
+/// One line of a run's timeline.
+package struct TimelineLine: Hashable, Sendable, Codable {
+    /// The position in the timeline, counted from zero.
+    package var number: Int
+    package var at: Int64
+    /// `main`, `detail` or `alarm`.
+    package var weight: String
+    package var text: String
+
+    package init(number: Int, at: Int64, weight: String, text: String) {
+        self.number = number
+        self.at = at
+        self.weight = weight
+        self.text = text
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case number = "number"
+        case at = "at"
+        case weight = "weight"
+        case text = "text"
+    }
+}
+
+/// One attempt of a command or request on one target.
+package struct CommandDetail: Hashable, Sendable, Codable {
+    package var step: String
+    package var target: String?
+    package var command: String
+    /// `running`, `succeeded`, `failed`, `not_sent` or `in_doubt`.
+    package var state: String
+    package var result: String?
+    package var stdout: String
+    package var stderr: String
+
+    package init(step: String, target: String? = nil, command: String, state: String, result: String? = nil, stdout: String, stderr: String) {
+        self.step = step
+        self.target = target
+        self.command = command
+        self.state = state
+        self.result = result
+        self.stdout = stdout
+        self.stderr = stderr
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case step = "step"
+        case target = "target"
+        case command = "command"
+        case state = "state"
+        case result = "result"
+        case stdout = "stdout"
+        case stderr = "stderr"
+    }
+}
+
+/// A command that may or may not have taken effect.
+package struct DoubtDetail: Hashable, Sendable, Codable {
+    package var step: String
+    package var target: String?
+    package var reason: String
+
+    package init(step: String, target: String? = nil, reason: String) {
+        self.step = step
+        self.target = target
+        self.reason = reason
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case step = "step"
+        case target = "target"
+        case reason = "reason"
+    }
+}
+
+/// An open gate.
+package struct GateDetail: Hashable, Sendable, Codable {
+    package var step: String
+    package var title: String
+    package var message: String
+    package var digest: String
+    package var approvers: [String]
+    package var needed: Int
+    package var approvedBy: [String]
+    package var deadline: Int64
+    package var inputs: [ValueField]
+    /// The steps that change something once the gate is approved.
+    package var steps: [StepOutline]
+    /// The longest time that the whole run can take, or `nil` if it has no limit.
+    package var worstMilliseconds: Int64?
+    /// The reason that the caller cannot approve.
+    package var obstacle: String?
+
+    package init(step: String, title: String, message: String, digest: String, approvers: [String], needed: Int, approvedBy: [String], deadline: Int64, inputs: [ValueField], steps: [StepOutline], worstMilliseconds: Int64? = nil, obstacle: String? = nil) {
+        self.step = step
+        self.title = title
+        self.message = message
+        self.digest = digest
+        self.approvers = approvers
+        self.needed = needed
+        self.approvedBy = approvedBy
+        self.deadline = deadline
+        self.inputs = inputs
+        self.steps = steps
+        self.worstMilliseconds = worstMilliseconds
+        self.obstacle = obstacle
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case step = "step"
+        case title = "title"
+        case message = "message"
+        case digest = "digest"
+        case approvers = "approvers"
+        case needed = "needed"
+        case approvedBy = "approved_by"
+        case deadline = "deadline"
+        case inputs = "inputs"
+        case steps = "steps"
+        case worstMilliseconds = "worst_ms"
+        case obstacle = "obstacle"
+    }
+}

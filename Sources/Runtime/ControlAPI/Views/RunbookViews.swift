@@ -1,0 +1,175 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// A runbook that the daemon has loaded.
+package struct RunbookEntry: Hashable, Sendable, Codable {
+    package var name: String
+    package var title: String
+    package var severity: String
+    /// The response to a trigger, or `manual` for a runbook that only operators start.
+    package var autonomy: String
+    /// The clusters that a start may name.
+    package var clusters: [String]
+    package var mayStart: Bool
+
+    package init(name: String, title: String, severity: String, autonomy: String, clusters: [String], mayStart: Bool) {
+        self.name = name
+        self.title = title
+        self.severity = severity
+        self.autonomy = autonomy
+        self.clusters = clusters
+        self.mayStart = mayStart
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case title = "title"
+        case severity = "severity"
+        case autonomy = "autonomy"
+        case clusters = "clusters"
+        case mayStart = "may_start"
+    }
+}
+
+/// A runbook with its text and parameters.
+package struct RunbookDetail: Hashable, Sendable, Codable {
+    package var summary: RunbookEntry
+    package var digest: String
+    package var source: String
+    package var parameters: [ValueField]
+
+    package init(summary: RunbookEntry, digest: String, source: String, parameters: [ValueField]) {
+        self.summary = summary
+        self.digest = digest
+        self.source = source
+        self.parameters = parameters
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case summary = "summary"
+        case digest = "digest"
+        case source = "source"
+        case parameters = "parameters"
+    }
+}
+
+/// A parameter of a runbook, or an input of a gate.
+package struct ValueField: Hashable, Sendable, Codable {
+    package var name: String
+    /// The type as a runbook writes it.
+    package var type: String
+    /// The choices of an enum.
+    package var values: [String]
+    /// Describes the valid values, such as `a whole number`.
+    package var expectation: String
+    package var defaultText: String?
+    package var description: String?
+    /// The value of the earlier approvals, which later ones must repeat.
+    package var agreed: String?
+
+    package init(name: String, type: String, values: [String], expectation: String, defaultText: String? = nil, description: String? = nil, agreed: String? = nil) {
+        self.name = name
+        self.type = type
+        self.values = values
+        self.expectation = expectation
+        self.defaultText = defaultText
+        self.description = description
+        self.agreed = agreed
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case type = "type"
+        case values = "values"
+        case expectation = "expectation"
+        case defaultText = "default"
+        case description = "description"
+        case agreed = "agreed"
+    }
+}
+
+/// A runbook's steps and commands for one cluster and set of parameters.
+package struct PlanOutline: Hashable, Sendable, Codable {
+    package var runbook: String
+    package var digest: String
+    package var bestMilliseconds: Int64
+    /// `nil` if the run has no time limit.
+    package var worstMilliseconds: Int64?
+    package var steps: [StepOutline]
+
+    package init(runbook: String, digest: String, bestMilliseconds: Int64, worstMilliseconds: Int64? = nil, steps: [StepOutline]) {
+        self.runbook = runbook
+        self.digest = digest
+        self.bestMilliseconds = bestMilliseconds
+        self.worstMilliseconds = worstMilliseconds
+        self.steps = steps
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case runbook = "runbook"
+        case digest = "digest"
+        case bestMilliseconds = "best_ms"
+        case worstMilliseconds = "worst_ms"
+        case steps = "steps"
+    }
+}
+
+/// One step of a plan.
+package struct StepOutline: Hashable, Sendable, Codable {
+    package var step: String
+    package var verb: String
+    package var title: String?
+    /// The effect of its command or request.
+    package var effect: String?
+    /// Whether it can lose data and has no undo.
+    package var irreversible: Bool
+    package var region: String
+    package var depth: Int
+    package var heading: String
+    /// The targets, commands and routes, as `selfheal plan` prints them.
+    package var lines: [String]
+
+    package init(step: String, verb: String, title: String? = nil, effect: String? = nil, irreversible: Bool, region: String, depth: Int, heading: String, lines: [String]) {
+        self.step = step
+        self.verb = verb
+        self.title = title
+        self.effect = effect
+        self.irreversible = irreversible
+        self.region = region
+        self.depth = depth
+        self.heading = heading
+        self.lines = lines
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case step = "step"
+        case verb = "verb"
+        case title = "title"
+        case effect = "effect"
+        case irreversible = "irreversible"
+        case region = "region"
+        case depth = "depth"
+        case heading = "heading"
+        case lines = "lines"
+    }
+}
+
+/// The values with which a runbook is planned or started.
+package struct RunOptions: Hashable, Sendable, Codable {
+    package var cluster: String?
+    package var parameters: [String: String]?
+    /// Whether to start even if another run is unfinished or has a command in doubt.
+    package var force: Bool?
+
+    package init(cluster: String? = nil, parameters: [String: String]? = nil, force: Bool? = nil) {
+        self.cluster = cluster
+        self.parameters = parameters
+        self.force = force
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case cluster = "cluster"
+        case parameters = "parameters"
+        case force = "force"
+    }
+}

@@ -1,0 +1,159 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SystemIO
+
+/// Issues, checks and revokes API tokens, sign-in links and sessions.
+struct CredentialService: Sendable {
+    private static let linkLifetime = Milliseconds.minutes(10)
+    private static let sessionLifetime = Milliseconds.minutes(12 * 60)
+    private static let maxTokenLifetime = Milliseconds.minutes(366 * 24 * 60)
+    /// The maximum number of valid credentials of each kind.
+    private static let limit = 500
+    private static let labelLimit = 100
+
+    private let stored: StoredList<Credential>
+
+    init(store: any Store) {
+        self.stored = StoredList(StateKeys.credentials, in: store)
+    }
+
+    private var now: Instant {
+        SystemWallClock().now
+    }
+
+    func perform(
+        _ request: CredentialRequest,
+        as principal: Principal,
+        in configuration: SelfhealConfiguration
+    ) async throws -> ControlResult {
+        guard case .unixUser = principal.authentication else {
+            throw ControlFailure(.forbidden, "credentials can be managed only on the daemon's machine")
+        }
+        let isOwn: @Sendable (Credential) -> Bool = { principal.isPrivileged || principal.isListed && $0.person == principal.name }
+        switch request {
+        case .createToken(let person, let label, let lifetime):
+            guard lifetime > .zero, lifetime <= Self.maxTokenLifetime, label.utf8.count <= Self.labelLimit else {
+                throw ControlFailure(.invalid, "a token lasts at most 366d, and its label has at most \(Self.labelLimit) bytes")
+            }
+            let holder = try Self.holder(person, askedBy: principal, in: configuration)
+            let (secret, token) = try await self.issue(.token, to: holder, label: label.printable, for: lifetime)
+            return .credential(secret, note: "created token \(token.id) for \(holder.name), valid for \(lifetime); it is shown only once\(Self.caveat(holder))")
+        case .loginLink(let person):
+            guard let http = configuration.http else {
+                throw ControlFailure(.invalid, "the daemon has no HTTP server; add 'http: { listen: \"127.0.0.1:9480\" }' and restart it")
+            }
+            let holder = try Self.holder(person, askedBy: principal, in: configuration)
+            let code = try await self.issue(.link, to: holder, for: Self.linkLifetime).secret
+            return .credential(
+                Secret("\(http.baseURL)/login?code=\(code.reveal())"),
+                note: "this link signs in \(holder.name) once, within \(Self.linkLifetime)\(Self.caveat(holder))"
+            )
+        case .listTokens:
+            let now = self.now
+            let tokens = try await self.stored.elements().filter { $0.kind == .token && $0.expiresAt > now && isOwn($0) }
+            return .tokens(
+                tokens.map {
+                    TokenEntry(id: $0.id, person: $0.person.text, label: $0.label, createdAt: $0.createdAt.milliseconds, expiresAt: $0.expiresAt.milliseconds)
+                }
+            )
+        case .revokeToken(let id):
+            try await self.stored.change { all in
+                guard let index = all.firstIndex(where: { $0.id == id && isOwn($0) }) else {
+                    throw ControlFailure(.notFound, "there is no token '\(id.printable)'; 'selfheal token list' shows their ids")
+                }
+                all.remove(at: index)
+            }
+            return .revoked(id: id)
+        }
+    }
+
+    private typealias Holder = (name: PersonName, isListed: Bool)
+
+    /// Users get credentials for themselves, and the engine's user and root for anyone.
+    private static func holder(
+        _ name: String?,
+        askedBy principal: Principal,
+        in configuration: SelfhealConfiguration
+    ) throws(ControlFailure) -> Holder {
+        guard let name, name != principal.name.text else {
+            if !principal.isPrivileged {
+                try principal.requireListed()
+            }
+            return (principal.name, principal.isListed)
+        }
+        guard principal.isPrivileged else {
+            throw ControlFailure(.forbidden, "only the daemon's user and root can create credentials for another person")
+        }
+        guard configuration.people.contains(where: { $0.name.text == name }) else {
+            throw ControlFailure(.notFound, "'\(name.printable)' is not listed under 'people:' in the configuration")
+        }
+        return (PersonName(name), true)
+    }
+
+    private static func caveat(_ holder: Holder) -> String {
+        holder.isListed ? "" : ". \(holder.name) is not listed under 'people:', and so can only read"
+    }
+
+    private func issue(
+        _ kind: Credential.Kind,
+        to holder: Holder,
+        label: String = "",
+        for lifetime: Milliseconds
+    ) async throws -> (secret: Secret<String>, credential: Credential) {
+        let (secret, now) = (Credential.newSecret(), self.now)
+        let credential = Credential(
+            kind: kind, digest: Credential.digest(of: secret), person: holder.name, isListed: holder.isListed, label: label,
+            createdAt: now, expiresAt: now + lifetime
+        )
+        try await self.stored.change { all in
+            all.removeAll { $0.expiresAt <= now }
+            if all.count(where: { $0.kind == kind }) >= Self.limit, let oldest = all.firstIndex(where: { $0.kind == kind }) {
+                // A full list must not keep an approver from signing in.
+                guard kind != .token else {
+                    throw ControlFailure(.conflict, "there are \(Self.limit) tokens, which is the limit; revoke one first")
+                }
+                all.remove(at: oldest)
+            }
+            all.append(credential)
+        }
+        return (secret, credential)
+    }
+
+    // MARK: Remote callers
+
+    /// Returns the holder of a valid credential, with the roles that the configuration gives them now.
+    func principal(
+        of secret: Secret<String>,
+        _ kind: Credential.Kind,
+        in configuration: SelfhealConfiguration
+    ) async throws -> Principal? {
+        let (digest, now) = (Credential.digest(of: secret), self.now)
+        guard let found = try await self.stored.elements().first(where: { $0.digest == digest && $0.kind == kind && $0.expiresAt > now }) else {
+            return nil
+        }
+        let authentication: Principal.Authentication = kind == .token ? .token(id: found.id) : .session(id: found.id)
+        return found.isListed
+            ? configuration.principal(remote: found.person, by: authentication) : .reader(found.person, by: authentication)
+    }
+
+    func startSession(withLink code: Secret<String>) async throws -> Session? {
+        guard let link = try await self.remove(code, .link), link.expiresAt > self.now else {
+            return nil
+        }
+        let secret = try await self.issue(.session, to: (link.person, link.isListed), for: Self.sessionLifetime).secret
+        return Session(secret: secret, lifetime: Self.sessionLifetime)
+    }
+
+    @discardableResult
+    func remove(_ secret: Secret<String>, _ kind: Credential.Kind) async throws -> Credential? {
+        let digest = Credential.digest(of: secret)
+        return try await self.stored.change { all in
+            all.firstIndex { $0.digest == digest && $0.kind == kind }.map { all.remove(at: $0) }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+import Glibc
+package import RunVocabulary
+package import SelfhealConfiguration
+
+extension SelfhealConfiguration {
+    /// Identifies a user of this machine; `uid` is `nil` if only the name is known.
+    package func principal(unixUser: String?, uid: UInt32? = nil) -> Principal {
+        let person = self.people.first { $0.unixUser != nil && $0.unixUser == unixUser }
+        let account = unixUser ?? "unknown"
+        let isEngineUser = unixUser != nil && unixUser == UnixUser.current
+        // The engine's own user has no roles unless it is listed, and could change the permissions anyway.
+        let granted = person == nil && isEngineUser ? nil : self.permissions(of: person?.roles ?? [])
+        return Principal(
+            name: person?.name ?? PersonName(account),
+            roles: person?.roles ?? [],
+            authentication: .unixUser(account),
+            isListed: person != nil,
+            isEngineUser: isEngineUser,
+            isPrivileged: uid == geteuid() || uid == 0,
+            permissions: granted ?? [Permission(nil)]
+        )
+    }
+
+    /// Identifies a person on another machine, or returns `nil` if they are not listed.
+    ///
+    /// Without `security.rbac` they may read, and vote where a gate names them or their role.
+    package func principal(remote name: PersonName, by authentication: Principal.Authentication) -> Principal? {
+        self.people.first { $0.name == name }.map { person in
+            Principal(
+                name: name, roles: person.roles, authentication: authentication, isListed: true, isEngineUser: false, isPrivileged: false,
+                permissions: self.permissions(of: person.roles) ?? [Permission(.read), Permission(.approve)]
+            )
+        }
+    }
+
+    /// Returns `nil` without `security.rbac`.
+    private func permissions(of roles: [String]) -> [Permission]? {
+        self.permissions.map { granted in roles.flatMap { granted[$0] ?? [] } }
+    }
+
+    /// The user that this process runs as.
+    package var localPrincipal: Principal {
+        self.principal(unixUser: UnixUser.current, uid: geteuid())
+    }
+}
+
+extension Principal {
+    /// Returns a remote caller who is not listed, and may only read.
+    static func reader(_ name: PersonName, by authentication: Authentication) -> Principal {
+        Principal(name: name, roles: [], authentication: authentication, isListed: false, isEngineUser: false, isPrivileged: false, permissions: [Permission(.read)])
+    }
+
+    /// Refuses a caller who is not listed under `people:`.
+    func requireListed() throws(ControlFailure) {
+        guard !self.isListed else {
+            return
+        }
+        let entry = "- { name: …, unix_user: \(self.name) }"
+        throw ControlFailure(
+            .forbidden,
+            "the user '\(self.name)' is not listed in the configuration; add '\(entry)' under 'people:'"
+        )
+    }
+
+    /// Refuses a caller who is neither listed nor the engine's own user.
+    func requireOperator() throws(ControlFailure) {
+        if !self.isEngineUser {
+            try self.requireListed()
+        }
+    }
+}
+
+/// The local user that this process runs as.
+package enum UnixUser {
+    package static var current: String? {
+        var entry = passwd()
+        var buffer = [CChar](repeating: 0, count: 16_384)
+        var found: UnsafeMutablePointer<passwd>?
+        guard getpwuid_r(geteuid(), &entry, &buffer, buffer.count, &found) == 0, found != nil else {
+            return nil
+        }
+        return String(cString: entry.pw_name)
+    }
+}

@@ -1,0 +1,35 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunExecutor
+import RunVocabulary
+
+/// A run that this engine drives.
+struct DrivenRun: ReachableRun {
+    let handle: RunDriver.Handle
+    let locks: LockManager
+    let watch: AttachedDaemon?
+
+    var id: RunID {
+        self.handle.run
+    }
+
+    func machine() async throws -> RunMachine {
+        guard let machine = await self.handle.snapshot() else {
+            throw EngineError("run \(self.id) has just stopped; try again")
+        }
+        return machine
+    }
+
+    func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool {
+        await self.handle.submit(event)
+    }
+
+    func prepareToBegin() async throws -> String? {
+        if let obstacle = await self.watch?.admit(self.id) {
+            return obstacle
+        }
+        return try await self.locks.begin(self.id)
+    }
+}

@@ -1,0 +1,62 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+import RunCore
+import RunPlan
+import RunReports
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+
+/// Lists and describes runs for remote callers.
+extension Engine {
+    private static let usualPage = 50
+    private static let maxPage = 500
+
+    package func runs(_ query: RunQuery, as principal: Principal) async throws(ControlFailure) -> RunPage {
+        try principal.require(.read, on: query.runbook)
+        let limit = query.limit ?? Self.usualPage
+        guard (1...Self.maxPage).contains(limit) else {
+            throw ControlFailure(.invalid, "'limit' must be 1 to \(Self.maxPage)")
+        }
+        var cluster: String?
+        if let name = query.cluster {
+            cluster = try self.configuration.cluster(named: name).inventory.clusterName
+        }
+        let readable = principal.permissions.filter { $0.allows(.read, on: nil) }.map(\.resource)
+        let runbooks = query.runbook.map { [$0] } ?? (readable.contains(Permission.everything) ? nil : readable)
+        return try await ControlFailure.describing {
+            let found = try await self.store.runs(.page(before: query.before, runbooks: runbooks, state: query.state, limit: limit + 1))
+            var runs: [RunEntry] = []
+            for summary in found.prefix(limit) {
+                runs.append(try await self.entry(of: summary))
+            }
+            // The cluster is not a column, so a page that is filtered by it can be short.
+            return RunPage(runs: runs.filter { cluster.map($0.clusters.contains) ?? true }, next: found.count > limit ? runs.last?.run : nil)
+        }
+    }
+
+    package func run(_ id: String, from line: Int?, as principal: Principal) async throws(ControlFailure) -> RunDetail {
+        try principal.require(.read, on: nil)
+        return try await ControlFailure.describing {
+            let summary = try await self.store.findRun(id)
+            try principal.require(.read, on: summary.runbook)
+            let run = RunID(summary.id)
+            let view = RunView(RunReport(binding: try await self.store.binding(of: run), events: try await self.store.events(of: run)))
+            var detail = view.detail(of: try await self.entry(of: summary), from: line)
+            detail.cause = try await self.store.value(for: StateKeys.cause(ofRun: summary.id))
+            detail.gates = view.gates(for: principal, in: self.configuration)
+            return detail
+        }
+    }
+
+    func entry(of summary: RunSummary) async throws -> RunEntry {
+        let configuration = self.configuration
+        let clusters = configuration.hasSeveralClusters ? try await self.store.clusters(ofRun: summary.id) : RunClusters()
+        return RunEntry(
+            run: summary.id, runbook: summary.runbook, title: summary.title, state: summary.state, outcome: summary.outcome, requestedBy: summary.requestedBy,
+            createdAt: summary.createdAt, updatedAt: summary.updatedAt, clusters: clusters.names(in: configuration), records: summary.recordCount
+        )
+    }
+}

@@ -1,0 +1,44 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import HTTPService
+import RunVocabulary
+
+/// Sends changes as server-sent events.
+enum EventStream {
+    static let contentType = "text/event-stream"
+    /// The pause between comments that keep an idle connection open.
+    private static let heartbeat = Duration.seconds(5)
+    /// The number of heartbeats after which the stream ends, so that the client reconnects and its credential is checked again.
+    private static let heartbeats = 60
+    /// The number of unsent events after which a client is disconnected.
+    private static let backlog = 1_000
+
+    static func answer(_ changes: AsyncStream<Change>) -> HTTPAnswer {
+        let (stream, continuation) = AsyncStream<String>.makeStream(bufferingPolicy: .bufferingOldest(self.backlog))
+        continuation.yield("retry: 1000\n\n")
+        let forward = Task {
+            for await change in changes {
+                let data = (try? JSONEncoding.encode(change))?.text ?? "{}"
+                guard case .enqueued = continuation.yield("event: \(change.kind)\ndata: \(data)\n\n") else {
+                    break
+                }
+            }
+            continuation.finish()
+        }
+        let beat = Task {
+            for _ in 0..<self.heartbeats where (try? await Task.sleep(for: self.heartbeat, clock: .continuous)) != nil {
+                continuation.yield(":\n\n")
+            }
+            continuation.finish()
+        }
+        continuation.onTermination = { _ in
+            forward.cancel()
+            beat.cancel()
+        }
+        var answer = HTTPAnswer(200, "", contentType: self.contentType, headers: HTTPAnswer.privateHeaders + [HTTPHeader("X-Accel-Buffering", "no")])
+        answer.stream = stream
+        return answer
+    }
+}
