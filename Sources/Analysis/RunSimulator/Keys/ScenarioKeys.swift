@@ -64,6 +64,7 @@ extension KeyTable {
                 "The start of the run."
             ),
             Key("parameters", .map(.text), "The run's parameters, by name."),
+            Key("settings", .map(.text), "The settings of the runbook and of those that it calls, by name."),
             Key(
                 "until",
                 .simulatedTime(from: .seconds(1)),

@@ -28,6 +28,7 @@ package struct Scenario: Hashable, Sendable {
     package var watch: Watch?
     package var start = Start.onTrigger
     package var parameters: [Parameter] = []
+    package var settings: [Parameter] = []
     /// The time limit of the simulation.
     package var until = Scenario.defaultLimit
 

@@ -83,9 +83,11 @@ package struct ScenarioReader {
         scenario.monitors = fields.take("monitors").map(self.monitors) ?? scenario.monitors
         scenario.watch = fields.take("watch").flatMap(self.watch)
         scenario.start = fields.take("start").flatMap(self.start) ?? scenario.start
-        scenario.parameters = fields.named("parameters").compactMap { pair in
-            fields.text(of: pair.value, pair.key.text).map {
-                Scenario.Parameter(name: pair.key.text, text: $0, span: pair.key.span)
+        for (key, property) in [("parameters", \Scenario.parameters), ("settings", \Scenario.settings)] {
+            scenario[keyPath: property] = fields.named(key).compactMap { pair in
+                fields.text(of: pair.value, pair.key.text).map {
+                    Scenario.Parameter(name: pair.key.text, text: $0, span: pair.key.span)
+                }
             }
         }
         scenario.until = fields.limitedDuration("until") ?? scenario.until

@@ -174,9 +174,11 @@ package struct Simulation {
         seed: UInt64,
         given: [String: String]
     ) -> (simulation: Simulation?, diagnostics: [Diagnostic]) {
+        var plan = plan
+        let invalidSettings = SimulationParameters.applySettings(of: scenario, to: &plan)
         let (parameters, diagnostics) = SimulationParameters.resolve(plan, scenario, given: given)
-        guard let parameters else {
-            return (nil, diagnostics)
+        guard let parameters, invalidSettings.isEmpty else {
+            return (nil, diagnostics + invalidSettings)
         }
         // Alert and cron triggers need a simulated daemon.
         let hasTrigger = !plan.triggers.isEmpty || scenario.watch != nil && !(plan.alerts ?? []).isEmpty

@@ -43,4 +43,23 @@ enum SimulationParameters {
         }
         return (diagnostics.hasErrors ? nil : parameters, diagnostics)
     }
+
+    /// Applies a scenario's settings, and returns an error for each one that is unknown or has an invalid value.
+    static func applySettings(of scenario: Scenario, to plan: inout Plan) -> [Diagnostic] {
+        var diagnostics: [Diagnostic] = []
+        for setting in scenario.settings {
+            let names = Set(plan.allSettings.map(\.setting.name)).sorted()
+            if !names.contains(setting.name) {
+                let all = "available: \(names.isEmpty ? "none" : names.joined(separator: ", "))"
+                let help = DidYouMean.help(for: setting.name, among: names) ?? all
+                let problem = "runbook '\(plan.runbook)' has no setting '\(setting.name)'"
+                diagnostics.append(.simulationParameter(problem, at: setting.span, help: help))
+            } else if let invalid = plan.settle([setting.name: setting.text]).first {
+                let problem = "'\(setting.text)' is not a valid value for setting '\(setting.name)'"
+                let help = "expected \(invalid.setting.kind.example)"
+                diagnostics.append(.simulationParameter(problem, at: setting.span, help: help))
+            }
+        }
+        return diagnostics
+    }
 }

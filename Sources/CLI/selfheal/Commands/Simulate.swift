@@ -92,9 +92,11 @@ struct Simulate: AsyncParsableCommand {
         let plan = try SettingValues.settle(RunbookFile.loadOrExit(self.file), self.settings)
         let document = try self.readScenario()
         let renderer = DiagnosticRenderer(files: [document.file], usesColour: Terminal.usesColour(on: STDERR_FILENO))
-        guard let scenario = self.scenario(in: document, renderer) else {
+        guard var scenario = self.scenario(in: document, renderer) else {
             throw ExitCode.negativeResult
         }
+        // '--setting' overrides the scenario.
+        scenario.settings.removeAll { setting in self.settings.contains { $0.hasPrefix("\(setting.name)=") } }
         guard self.runs == 1 else {
             try await self.runMany(plan, scenario, given, renderer)
             return
