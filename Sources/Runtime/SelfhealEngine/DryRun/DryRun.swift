@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
+import HTTPRequests
 import LiveProbes
 import Monitoring
 import Probes
@@ -64,7 +65,12 @@ package struct DryRun {
         var walk = Walk(
             assumed: AssumedResults(in: self.binding.plan),
             timeline: Timeline(of: self.binding.run, width: self.width),
-            guardRails: await DryRunGuardRails(self.binding, self.configuration, probes: probes, now: clock.now)
+            guardRails: await DryRunGuardRails(self.binding, self.configuration, probes: probes, now: clock.now),
+            queries: CurlRequestRunner(
+                transfer: transfer,
+                inventory: self.binding.inventory,
+                secrets: self.configuration.secrets.limited(to: self.binding)
+            )
         )
         for _ in 0..<Self.eventLimit where walk.end == nil {
             guard !inbox.isEmpty else {
@@ -125,6 +131,7 @@ package struct DryRun {
         var wasRefused = false
         var timeline: Timeline
         var guardRails: DryRunGuardRails
+        let queries: CurlRequestRunner
     }
 
     private func follow(
@@ -151,6 +158,10 @@ package struct DryRun {
             }
             let reports = await probeRunner.observe(nodes, in: self.binding.inventory)
             return [.observed(request, reports: reports, at: clock.now)]
+        case .act(let act) where act.isQuery && !walk.didAct:
+            let began = RunEvent.began(act.effect, at: clock.now)
+            let report = await walk.queries.send(act)
+            return [began, .ended(act.effect, report, at: clock.now)]
         case .act(let act):
             let place = act.target?.text ?? "this machine"
             let whole = ([act.command.text] + act.setting.details).joined(separator: ", ").printableLines
@@ -202,5 +213,19 @@ package struct DryRun {
             return nil
         case .inquire, .stop, .closeGate: return nil
         }
+    }
+}
+
+extension Action {
+    /// Whether it is a request that its runbook declares with `effect: reads`, which a dry run sends like a probe.
+    ///
+    /// GET and HEAD have that effect by default, so their author has promised nothing. A dry run reads no secret
+    /// parameters, so it cannot send a request that has one.
+    fileprivate var isQuery: Bool {
+        guard case .request(let request) = self.command, !self.effectClass.isMutating else {
+            return false
+        }
+        let values = request.headers + [request.body].compactMap { $0 }
+        return !["GET", "HEAD"].contains(request.method) && values.allSatisfy(\.pieces.isEmpty)
     }
 }
