@@ -344,6 +344,7 @@ let package = Package(
                 "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
+        tests("FailoverTests", ["SSHClient", "TestSupport", "selfheal"]),
         tests(
             "GeneratedFilesTests",
             [

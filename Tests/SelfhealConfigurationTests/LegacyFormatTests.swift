@@ -221,7 +221,7 @@ private struct Example {
         "cascade recovery": (false, [584]),
         "quorum recovery": (false, [584]),
         "high throughput": (false, [584]),
-        "several data centres": (false, [500, 583, 584]),
+        "several data centres": (false, [583, 584]),
         "base and production, parts of an anchor": (false, [18]),
         "base and production": (false, [534, 583]),
         "base alone": (true, []),
@@ -307,6 +307,11 @@ private struct Example {
                 try Repository.text("runbooks/\(given.runbook.value).yaml").contains("parameters.\(given.name.value)")
             )
         }
+    }
+
+    @Test func `the coordination service becomes a setting of the shipped runbooks`() throws {
+        let settings = try Self.used("several data centres").settings
+        #expect(settings.map { "\($0.name.value)=\($0.value.value)" } == ["coordination_service=consul"])
     }
 
     @Test func `legacy load, log, metrics and encryption settings are applied`() throws {

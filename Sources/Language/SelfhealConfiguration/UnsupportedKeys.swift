@@ -13,7 +13,7 @@ package enum UnsupportedKeys {
     ]
 
     /// The keys that describe other programs, which only get a warning.
-    static let harmless: Set<String> = ["alerts", "coordination_service", "dashboards", "metrics"]
+    static let harmless: Set<String> = ["alerts", "dashboards", "metrics"]
 
     package static let monitoring: Set<String> = ["alert_thresholds", "metrics", "thresholds"]
 
@@ -31,7 +31,6 @@ package enum UnsupportedKeys {
         "alerts": "define alerts in Prometheus, which can scrape /metrics on 'http: { listen: … }'",
         "audit": "every run and vote is recorded in the journal; see 'selfheal show'",
         "concurrent_checks": "probes always run concurrently",
-        "coordination_service": "the site's own program 'lock' manages the failover lock",
         "dashboards": "define dashboards in Grafana, from /metrics on 'http: { listen: … }'",
         "disaster_recovery":
             "use runbooks/multi_dc_failover.yaml to fail over, and back up the store's directory",

@@ -206,6 +206,36 @@ static const cpages_file files[] = {
 {"runbooks/consumer_lag.yaml", (const unsigned char[]){
 #embed "../../../runbooks/consumer_lag.yaml" suffix(,)
 0}},
+{"runbooks/failover_clients.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_clients.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_clients.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_clients.yaml" suffix(,)
+0}},
+{"runbooks/failover_coordinator.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_coordinator.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_coordinator.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_coordinator.yaml" suffix(,)
+0}},
+{"runbooks/failover_fence.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_fence.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_fence.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_fence.yaml" suffix(,)
+0}},
+{"runbooks/failover_mirror.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_mirror.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_mirror.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_mirror.yaml" suffix(,)
+0}},
+{"runbooks/failover_witnesses.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_witnesses.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_witnesses.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_witnesses.yaml" suffix(,)
+0}},
 {"runbooks/kraft_quorum_loss.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/kraft_quorum_loss.test.yaml" suffix(,)
 0}},

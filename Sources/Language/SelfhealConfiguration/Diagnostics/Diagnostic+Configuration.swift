@@ -17,6 +17,10 @@ extension Diagnostic {
         return self.warning(500, "this version ignores '\(key)'", at: span, help: help)
     }
 
+    static func unusedCoordinator(by user: String = "this version", at span: SourceSpan, help: String) -> Self {
+        self.warning(500, "\(user) ignores 'coordination_service'", at: span, help: help)
+    }
+
     static func notKept(_ words: String, at span: SourceSpan, help: String) -> Self {
         self.error(583, "'\(words)' is not supported, and is unsafe to ignore", at: span, help: help)
     }

@@ -83,7 +83,7 @@ extension KeyTable {
             Key(
                 "coordination",
                 .table(.coordination),
-                "The datacenters of 'multi_dc_failover' and 'multi_dc_failback'."
+                "The datacenters of 'multi_dc_failover' and 'multi_dc_failback', and the coordinator."
             ),
         ]
     )
@@ -106,7 +106,18 @@ extension KeyTable {
         [
             Key("primary_dc", .text, "The default of the parameter 'primary'."),
             Key("secondary_dc", .text, "The default of the parameter 'secondary'."),
-        ] + UnsupportedKeys.entries(["coordination_service"])
+            Key(
+                "coordination_service",
+                .text,
+                "consul or etcd: the coordinator that holds the failover lock. Any other value causes a warning."
+            ),
+            Key(
+                "url",
+                .text,
+                "The coordinator's URL. Defaults to port 8500 (Consul) or 2379 (etcd) of this machine. Credentials belong under 'endpoints'."
+            ),
+            Key("prefix", .text, "The prefix of the coordinator's keys. Defaults to selfheal/failover."),
+        ]
     )
 
     static let system = KeyTable(

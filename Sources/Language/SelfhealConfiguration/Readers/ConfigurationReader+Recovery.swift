@@ -88,7 +88,7 @@ extension ConfigurationReader {
                 }
             }
             section.section("coordination") { coordination, _ in
-                self.skip(["coordination_service"], &coordination)
+                self.coordinator(&coordination, &site)
                 for name in ["primary", "secondary"] {
                     let datacenter = coordination.text("\(name)_dc")
                     self.give(datacenter, to: name, of: runbook, &site)
@@ -99,13 +99,8 @@ extension ConfigurationReader {
     }
 
     /// Checks whether a runbook is watched.
-    ///
-    /// It is matched by file name, because no other file is read here.
     private func expect(_ runbook: String, isWatched: Bool, for key: Spanned<String>, _ site: SelfhealConfiguration) {
-        let isThere = site.watchedRunbooks.contains { path in
-            BuiltinPath.name(in: path.value) == runbook
-                || ["yaml", "yml"].contains { path.value.split(separator: "/").last == "\(runbook).\($0)" }
-        }
+        let isThere = site.watches(runbook)
         if isWatched, !isThere {
             let remedy = "add 'watch: { runbooks: [runbooks/\(runbook).yaml] }'"
             self.sink.report(.lacking("the runbook '\(runbook)'", for: key, help: remedy))
@@ -130,6 +125,18 @@ extension ConfigurationReader {
         site.defaults.append(
             GivenDefault(runbook: Spanned(runbook, at: value.span), name: Spanned(name, at: value.span), value: value)
         )
+    }
+}
+
+extension SelfhealConfiguration {
+    /// Whether a runbook is watched.
+    ///
+    /// It is matched by file name, because no other file is read here.
+    func watches(_ runbook: String) -> Bool {
+        self.watchedRunbooks.contains { path in
+            BuiltinPath.name(in: path.value) == runbook
+                || ["yaml", "yml"].contains { path.value.split(separator: "/").last == "\(runbook).\($0)" }
+        }
     }
 }
 

@@ -1,0 +1,48 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunbookSource
+import RunbookYAML
+
+/// Reads the coordinator of `multi_datacenter.coordination` into the settings of the runbook `failover_coordinator`.
+extension ConfigurationReader {
+    private static let coordinationServices = ["consul", "etcd"]
+
+    func coordinator(_ reader: inout MappingReader, _ site: inout SelfhealConfiguration) {
+        let (service, url, prefix) = (reader.text("coordination_service"), reader.text("url"), reader.text("prefix"))
+        guard let service, Self.coordinationServices.contains(service.value) else {
+            if let service {
+                self.sink.report(.unusedCoordinator(at: service.span, help: "only consul and etcd are built in"))
+            }
+            for (key, value) in [("url", url), ("prefix", prefix)] {
+                if let value {
+                    let help = "add 'coordination_service: consul' or 'coordination_service: etcd'"
+                    self.sink.report(.lacking("a coordinator", for: Spanned(key, at: value.span), help: help))
+                }
+            }
+            return
+        }
+        if let url, WebURL(url.value)?.hasUserInfo != false || url.value.contains(where: "?# ".contains) {
+            let help = "write http(s)://HOST[:PORT][/PATH], and put credentials under 'endpoints'"
+            self.sink.report(.badEndpoint("the coordinator's URL is not valid", at: url.span, help: help))
+        }
+        self.give(service, toSetting: "coordination_service", &site)
+        self.give(url, toSetting: "coordination_url", &site)
+        self.give(prefix, toSetting: "coordination_prefix", &site)
+        if site.watches("multi_dc_failover") {
+            let help = "that runbook takes its lock with the site's program 'lock'"
+            self.sink.report(.unusedCoordinator(by: "'multi_dc_failover'", at: service.span, help: help))
+        }
+    }
+
+    private func give(_ value: Spanned<String>?, toSetting name: String, _ site: inout SelfhealConfiguration) {
+        guard let value else {
+            return
+        }
+        if let first = site.settings.first(where: { $0.name.value == name }) {
+            self.sink.report(.sameMeaning(name, "settings.\(name)", at: value.span, first: first.value.span))
+        }
+        site.settings.append(GivenSetting(name: Spanned(name, at: value.span), value: value))
+    }
+}

@@ -1,0 +1,62 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import TestSupport
+
+/// A network namespace with only a loopback interface, on which one server listens on port 9092 of every address.
+final class PrivateNetwork {
+    /// Whether this process can create such a namespace and use nftables in it.
+    static let isAvailable: Bool = {
+        let trial = "PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && nft add table inet test"
+        return (try? runProgram("/usr/bin/unshare", ["--net", "/bin/sh", "-c", trial])) == 0
+    }()
+
+    private let server: Int32
+    private var option: String { "--net=/proc/\(self.server)/ns/net" }
+
+    /// The option that makes an sshd run every command in this namespace.
+    var sshdOption: String { #"ForceCommand /usr/bin/nsenter \#(self.option) /bin/sh -c "$SSH_ORIGINAL_COMMAND""# }
+
+    init() async throws {
+        let start =
+            "PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && exec busybox httpd -f -p 9092 -h /proc/self/fdinfo"
+        self.server = try startProgram("/usr/bin/unshare", ["--net", "/bin/sh", "-c", start])
+        // Until the server has its own namespace, 'nsenter' would enter that of the machine.
+        try await waitUntil("the server listens") {
+            let name = try String(contentsOfFile: "/proc/\(self.server)/comm", encoding: .utf8)
+            return try name == "busybox\n" && self.connects(to: "127.0.0.1")
+        }
+    }
+
+    deinit {
+        kill(self.server, SIGKILL)
+        waitForEnd(of: self.server)
+    }
+
+    /// Whether the server answers a client with the given source address.
+    func connects(to address: String, from source: String = "127.0.0.1") throws -> Bool {
+        let curl = ["/usr/bin/curl", "-sg", "--noproxy", "*", "-m", "60", "--interface", source]
+        return try runProgram("/usr/bin/nsenter", [self.option] + curl + ["http://\(address):9092/"]) == 0
+    }
+
+    func nft(_ words: String...) throws {
+        try TestServer.run("/usr/bin/nsenter", [self.option, "/usr/sbin/nft"] + words)
+    }
+}
+
+extension TestServer {
+    /// The `ssh` section of a configuration whose nodes all log in to this server.
+    func configuration() throws -> String {
+        let key = try String(contentsOf: self.file("host_ed25519.pub"), encoding: .utf8)
+        try "[127.0.0.1]:\(self.port) \(key)".write(to: self.file("known_hosts"), atomically: true, encoding: .utf8)
+        let files = "identity_file: \(self.file("user").path), known_hosts: \(self.file("known_hosts").path)"
+        return "ssh: { user: \(NSUserName()), port: \(self.port), \(files) }"
+    }
+
+    /// Starts a server whose commands keep their receipts in its own directory.
+    static func withOwnHome(_ home: Project, options: [String] = []) throws -> TestServer {
+        try FileManager.default.createDirectory(atPath: home.directory, withIntermediateDirectories: true)
+        return try TestServer(options: options, home: home.directory)
+    }
+}

@@ -1,0 +1,53 @@
+# yaml-language-server: $schema=../schemas/test.schema.json
+tests: failover_fence.yaml
+
+given:
+  cluster: { nodes: { router1: { roles: fence }, router2: { roles: fence }, control1: { roles: failover_control } } }
+  parameters: { datacenter: east, brokers: "east1:9092" }
+  answers: [{ ssh: can-fence }, { ssh: is-fenced }]
+  start: { at: 10s }
+
+cases:
+  - case: a check changes nothing
+    table: [{ row: ready }, { row: check, parameters: { action: check } }]
+    expect: { outcome: succeeded, commands: [] }
+
+  - case: the fence is installed and then checked
+    parameters: { action: fence }
+    table: [{ row: by the firewall }, { row: by a program, settings: { fence_method: program } }]
+    expect: { outcome: succeeded, path: [..., fence, inspect, ...] }
+
+  - case: a fence that one node does not confirm has failed
+    parameters: { action: fence }
+    table:
+      - { row: it is missing, answers: [{ ssh: is-fenced, on: router2, from: 1s, exit_status: 1 }] }
+      - { row: the node is silent, answers: [{ ssh: is-fenced, on: router2, from: 1s, silent: true }] }
+    expect: { outcome: failed, reason: "east may accept writes: router2" }
+
+  - case: the fence is removed
+    parameters: { action: unfence }
+    answers: [{ ssh: is-fenced, from: 1s, exit_status: 1 }]
+    expect: { outcome: succeeded, reason: east is not fenced }
+
+  - case: a command does not succeed
+    table:
+      - { row: fence fails, parameters: { action: fence }, commands: [{ on: router1, fails: always }] }
+      - { row: fence hangs, parameters: { action: fence }, commands: [{ on: router1, hangs: always }] }
+      - { row: fence is in doubt, parameters: { action: fence }, commands: [{ on: router1, doubtful: always }] }
+      - { row: unfence fails, parameters: { action: unfence }, commands: [{ on: router1, fails: always }] }
+      - { row: unfence hangs, parameters: { action: unfence }, commands: [{ on: router1, hangs: always }] }
+      - { row: unfence is in doubt, parameters: { action: unfence }, commands: [{ on: router1, doubtful: always }] }
+    expect: { outcome: failed, path: [..., not_done] }
+
+  - case: wrong input is refused, and never reaches nft
+    parameters: { action: fence }
+    table:
+      - { row: no firewall, cluster: { nodes: { router1: { roles: other }, router2: { roles: other } } } }
+      - { row: no control node, settings: { fence_method: program }, cluster: { nodes: { control1: { roles: other } } } }
+      - { row: a datacenter with a space, parameters: { datacenter: us east } }
+      - { row: a broker without a port, parameters: { brokers: east1 } }
+      - { row: a host name is allowed, settings: { fence_allow: mirror1 } }
+    expect: { outcome: failed, path: [..., invalid], commands: [] }
+
+cannot_be_walked:
+  - { step: route, on: if_unknown, because: it reads only parameters and the configuration }

@@ -1,0 +1,192 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+#
+# Blocks or unblocks the clients of a datacenter's brokers, without contacting that datacenter.
+#
+# The method 'firewall' installs an nftables table on each node with the role 'fence'. The table resets connections to the
+# brokers, including open ones, whether the node is a client, a router or the broker itself. The method 'program' runs
+# the site's programs fence, unfence and is-fenced on the node with the role 'failover_control'.
+#
+# This is a building block: it notifies no channel, and leaves that to the runbook that calls it.
+runbook: failover_fence
+title: Fence or unfence the brokers of a datacenter
+severity: critical
+owner: kafka-platform
+
+parameters:
+  action:
+    type: enum
+    values: [ready, fence, check, unfence]
+    default: ready
+    description: What to do; ready succeeds if a fence can be installed, and check if it is in place
+  datacenter: { type: string, description: The datacenter whose clients are blocked }
+  brokers: { type: string, default: "", description: "For the firewall, its brokers, as HOST:PORT,HOST:PORT" }
+  site_folder: { type: string, default: /opt/failover, description: The directory of the site's programs }
+
+settings:
+  fence_method: { type: enum, values: [firewall, program], default: firewall, description: How a datacenter is fenced }
+  fence_allow:
+    type: string
+    default: ""
+    description: The addresses or networks that pass the firewall, separated by commas; Selfheal, the witnesses and the mirrors
+  fence_directory:
+    type: string
+    default: /etc/nftables.d
+    description: The directory for the firewall's rules, from which a node loads them after a reboot
+
+targets:
+  firewalls: { role: fence }
+  control: { role: failover_control }
+
+deadline: 1h
+
+steps:
+  - id: prepare
+    set:
+      is_firewall: settings.fence_method == 'firewall'
+      nodes: "settings.fence_method == 'firewall' ? firewalls : control"
+      # The arguments are the action, the datacenter, the brokers, the allowed addresses and the directory. 'is-fenced'
+      # exits with 0 if the fence is in place, 1 if it is not, and 2 if that is unknown or the fence is incomplete.
+      firewall: |
+        r'''set -euf; LC_ALL=C PATH=$PATH:/usr/sbin:/sbin; export LC_ALL
+        action=$0 table=selfheal_fence_$1 brokers=$2 allowed=$3 directory=$4
+        file=$directory/$table.nft
+        family() { case $1 in *:*) echo ip6 ;; *) echo ip ;; esac; }
+        remove() { echo "table inet $table"; echo "delete table inet $table"; }
+        rules() {
+          remove
+          echo "table inet $table {"
+          echo "  chain brokers {"
+          for address in $(echo "$allowed" | tr , ' '); do echo "    $(family "$address") saddr $address return"; done
+          for broker in $(echo "$brokers" | tr , ' '); do
+            host=${broker%:*}; host=${host#\[}; host=${host%\]}
+            case $host in
+              *:*) addresses=$host ;;
+              *[!0-9.]*) addresses=$(getent ahosts "$host" | cut -d ' ' -f 1 | sort -u) ;;
+              *) addresses=$host ;;
+            esac
+            [ -n "$addresses" ] || { echo "$host has no address on this node" >&2; exit 2; }
+            for address in $addresses; do
+              echo "    $(family "$address") daddr $address tcp dport ${broker##*:} reject with tcp reset comment \"$broker\""
+            done
+          done
+          echo "  }"
+          for hook in input forward output; do echo "  chain at_$hook { type filter hook $hook priority -10; jump brokers; }"; done
+          echo "}"
+        }
+        case $action in
+          can-fence)
+            text=$(rules)
+            echo "$text" | nft --check --file -
+            while [ ! -e "$directory" ]; do directory=$(dirname "$directory"); done
+            [ -w "$directory" ] || { echo "$directory is not writable" >&2; exit 2; } ;;
+          fence)
+            text=$(rules)
+            echo "$text" | nft --file -
+            mkdir -p "$directory"
+            echo "$text" >"$file.new"
+            mv "$file.new" "$file" ;;
+          unfence)
+            rm -f "$file"
+            remove | nft --file - ;;
+          is-fenced)
+            tables=$(nft list tables) || exit 2
+            echo "$tables" | grep -qxF "table inet $table" || { echo "the table $table does not exist" >&2; exit 1; }
+            text=$(nft list table inet "$table") || exit 2
+            for broker in $(echo "$brokers" | tr , ' '); do
+              case $text in *"comment \"$broker\""*) ;; *) echo "$broker is not blocked" >&2; exit 2 ;; esac
+            done ;;
+        esac'''
+      # The arguments are the action, the datacenter, two that it ignores, and the directory.
+      programs: |
+        r'''[ "$0" = can-fence ] || exec "$4/$0" "$1"
+        for name in fence unfence is-fenced; do
+          [ -x "$4/$name" ] || { echo "$4/$name is not an executable file" >&2; exit 2; }
+        done'''
+  - id: choose_method
+    set:
+      script: "is_firewall ? firewall : programs"
+      directory: "is_firewall ? settings.fence_directory : parameters.site_folder"
+      mistake: >-
+        !is_firewall ? (size(control) == 1 ? '' : 'exactly one node needs the role failover_control')
+        : size(firewalls) == 0 ? 'no node has the role fence; add one, or set settings.fence_method to program'
+        : !parameters.datacenter.matches(r'^[\w.-]+$') ? 'the name of the datacenter may have only letters, digits and _.-'
+        : !parameters.brokers.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$')) ? 'write the brokers as HOST:PORT,HOST:PORT'
+        : !settings.fence_allow.matches('^[0-9a-fA-F.:/, ]*$') ? 'settings.fence_allow must have IP addresses or networks, separated by commas'
+        : ''
+  - id: route
+    choose:
+      - when: mistake != ''
+        next: invalid
+      - when: parameters.action == 'fence'
+        next: fence
+      - when: parameters.action == 'unfence'
+        next: unfence
+      - otherwise: inspect
+      - if_unknown: invalid
+
+  - id: fence
+    run:
+      targets: nodes
+      command:
+        [sh, -c, "${{ script }}", fence, "${{ parameters.datacenter }}", "${{ parameters.brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
+      effect: changes                      # 'fences' would mean that the node itself is taken down
+      repeat: safe                         # it replaces the whole fence
+    timeout: 5m
+    if_failed: not_done
+    if_in_doubt: not_done
+    next: inspect
+  - id: unfence
+    run:
+      targets: nodes
+      command:
+        [sh, -c, "${{ script }}", unfence, "${{ parameters.datacenter }}", "${{ parameters.brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
+      effect: changes
+      repeat: safe                         # removing it twice is harmless
+    timeout: 5m
+    retry: { attempts: 3, backoff: fixed, initial: 2s }
+    if_failed: not_done
+    if_in_doubt: not_done
+
+  - id: inspect
+    title: Check the fence on every node
+    probe:
+      targets: nodes
+      ssh:
+        command:
+          - sh
+          - -c
+          - ${{ script }}
+          - "${{ parameters.action == 'ready' ? 'can-fence' : 'is-fenced' }}"
+          - ${{ parameters.datacenter }}
+          - ${{ parameters.brokers }}
+          - ${{ settings.fence_allow }}
+          - ${{ directory }}
+    timeout: 1m
+  - id: summarize
+    set:
+      problems: >-
+        steps.inspect.results.filter(r, r.problem != '' || r.exit_status != (parameters.action == 'unfence' ? 1 : 0))
+        .map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : ('exit status ' + string(r.exit_status) + ' ' + r.stderr).trim()))
+  - id: decide
+    choose:
+      - when: size(problems) == 0
+        next: done
+      - otherwise: not_confirmed
+
+  - id: done
+    finish:
+      outcome: succeeded
+      message: >-
+        ${{ parameters.datacenter }}
+        ${{ parameters.action == 'ready' ? 'can be fenced' : parameters.action == 'unfence' ? 'is not fenced' : 'is fenced' }}
+  - id: not_confirmed
+    finish:
+      outcome: failed
+      message: >-
+        ${{ parameters.datacenter }}
+        ${{ parameters.action == 'ready' ? 'cannot be fenced' : parameters.action == 'unfence' ? 'may still be fenced' : 'may accept writes' }}:
+        ${{ problems.join('; ') }}
+  - id: not_done
+    finish: { outcome: failed, message: "${{ parameters.action }} of ${{ parameters.datacenter }} did not succeed: ${{ run.reason }}" }
+  - id: invalid
+    finish: { outcome: failed, message: "${{ mistake }}" }

@@ -1,0 +1,53 @@
+# yaml-language-server: $schema=../schemas/test.schema.json
+tests: failover_mirror.yaml
+
+given:
+  cluster: { nodes: { mirror1: { roles: mirror, service: mirror_maker, datacenter: west } } }
+  parameters: { datacenter: west }
+  answers: [{ ssh: "true" }]
+  start: { at: 10s }
+
+cases:
+  - case: the service is controlled
+    table:
+      - { row: ready, expect: { commands: [] } }
+      - { row: stop, parameters: { action: stop }, expect: { commands: [{ mirror1: stop mirror_maker }] } }
+      - { row: start, parameters: { action: start }, expect: { commands: [{ mirror1: start mirror_maker }] } }
+    expect: { outcome: succeeded }
+
+  - case: the service cannot be controlled
+    table:
+      - { row: no login, timeline: [{ at: 1s, cut: mirror1 }] }
+      - { row: stop fails, parameters: { action: stop }, commands: [{ on: mirror1, fails: always }] }
+      - { row: stop hangs, parameters: { action: stop }, commands: [{ on: mirror1, hangs: always }] }
+      - { row: stop is in doubt, parameters: { action: stop }, commands: [{ on: mirror1, doubtful: always }] }
+      - { row: start fails, parameters: { action: start }, commands: [{ on: mirror1, fails: always }] }
+      - { row: start hangs, parameters: { action: start }, commands: [{ on: mirror1, hangs: always }] }
+      - { row: start is in doubt, parameters: { action: start }, commands: [{ on: mirror1, doubtful: always }] }
+    expect: { outcome: failed, path: [..., not_done] }
+
+  - case: a connector is controlled through Kafka Connect
+    cluster: { nodes: { mirror1: { labels: { connect_url: "http://connect:8083", connectors: source } } } }
+    parameters: { action: stop }
+    answers: [{ http: /connectors/source/status, body: '{"connector": {"state": "RUNNING"}, "tasks": [{"state": "RUNNING"}]}' }]
+    table:
+      - { row: ready, parameters: { action: ready }, expect: { outcome: succeeded, commands: [] } }
+      - { row: start, parameters: { action: start }, expect: { outcome: succeeded } }
+      - row: stop
+        answers: [{ http: /connectors/source/status, from: 20s, body: '{"connector": {"state": "STOPPED"}, "tasks": []}' }]
+        expect: { outcome: succeeded, ends_after: 9s }
+      - { row: its tasks keep running, expect: { outcome: failed, reason: may still be running } }
+      - { row: it does not exist, answers: [{ http: /connectors/source/status, from: 1s, status: 404 }], expect: { outcome: failed } }
+      - { row: Connect keeps rebalancing, answers: [{ http: /connectors/source/stop, status: 409 }], expect: { outcome: failed } }
+      - { row: Connect is silent, answers: [{ http: /connectors/source/stop, silent: true }], expect: { outcome: failed } }
+
+  - case: a datacenter without a mirror is refused
+    cluster: { nodes: { mirror1: { datacenter: east } } }
+    expect: { outcome: failed, reason: no node of west has the role mirror }
+
+  - case: a Connect cluster without connectors is refused
+    cluster: { nodes: { mirror1: { labels: { connect_url: "http://connect:8083" } } } }
+    expect: { outcome: failed, reason: needs the label connectors }
+
+cannot_be_walked:
+  - { step: is_valid, on: if_unknown, because: it reads only parameters and the configuration }

@@ -1,0 +1,112 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+#
+# Stops or starts the MirrorMaker that copies into a datacenter.
+#
+# A mirror node with the label 'connect_url' is controlled through Kafka Connect's REST API, and any other through its
+# service 'mirror_maker'. Connectors are stopped, not paused, because a paused connector keeps its tasks.
+#
+# This is a building block: it notifies no channel, and leaves that to the runbook that calls it.
+runbook: failover_mirror
+title: Stop or start the mirror into a datacenter
+severity: critical
+owner: kafka-platform
+
+parameters:
+  action:
+    type: enum
+    values: [ready, stop, start]
+    default: ready
+    description: What to do; ready changes nothing, and succeeds if the mirror can be controlled
+  datacenter: { type: string, description: The datacenter that the mirror copies into and runs in }
+
+targets:
+  mirrors: { role: mirror, datacenter: "${{ parameters.datacenter }}" }
+
+deadline: 30m
+
+steps:
+  - id: prepare
+    set:
+      hosts: mirrors.filter(n, !('connect_url' in n.labels))
+      # Connector names often contain '->'.
+      connectors: >-
+        mirrors.filter(n, 'connect_url' in n.labels).map(n, n.labels.?connectors.orValue('').split(',').map(name,
+        regex.extract(n.labels.connect_url, '^(.*?)/*$').orValue('') + '/connectors/' + name.trim().replace('>', '%3E')))
+        .flatten().distinct()
+      mistake: >-
+        size(mirrors) == 0 ? 'no node of ' + parameters.datacenter + ' has the role mirror'
+        : mirrors.filter(n, 'connect_url' in n.labels
+        && !n.labels.?connectors.orValue('').split(',').all(name, name.trim().matches(r'^\w[\w.>-]*$')))
+        .map(n, n.name + ' needs the label connectors, with names of letters, digits and _.-> that are separated by commas').join('; ')
+  - id: is_valid
+    choose:
+      - when: mistake == ''
+        next: each_connector
+      - otherwise: invalid
+      - if_unknown: invalid
+
+  - id: each_connector
+    for_each: { as: connector, in: connectors }
+    steps:
+      - id: connector_exists
+        wait:
+          http: { url: "${{ connector }}/status" }
+          until: result.status == 200 && has(result.json.connector)
+          every: 2s
+        timeout: 20s
+      - id: change_connector
+        when: parameters.action != 'ready'
+        request:
+          method: PUT
+          url: "${{ connector }}/${{ parameters.action == 'stop' ? 'stop' : 'resume' }}"
+          headers: { Content-Type: application/json }
+          effect: changes
+          repeat: safe                     # it sets a target state
+        timeout: 30s
+        retry: { attempts: 6, backoff: exponential, initial: 500ms }   # Connect answers 409 while it rebalances
+      # Connect accepts the request before its tasks have changed.
+      - id: connector_follows
+        when: parameters.action != 'ready'
+        wait:
+          http: { url: "${{ connector }}/status" }
+          until: >-
+            result.status == 200 && (parameters.action == 'stop'
+            ? result.json.connector.state == 'STOPPED' && size(result.json.tasks) == 0
+            : result.json.connector.state == 'RUNNING' && result.json.tasks.all(t, t.state == 'RUNNING'))
+          every: 1s
+        timeout: 2m
+    if_failed: not_done
+
+  - id: log_in
+    when: parameters.action == 'ready' && size(hosts) > 0
+    wait: { targets: hosts, ssh: { command: ["true"] }, until: result.exit_status == 0, every: 10s }
+    timeout: 20s
+    if_failed: not_done
+  - id: stop_service
+    when: parameters.action == 'stop' && size(hosts) > 0
+    run: { targets: hosts, service: mirror_maker, do: stop }
+    timeout: 2m
+    if_failed: not_done
+    if_in_doubt: not_done
+  - id: start_service
+    when: parameters.action == 'start' && size(hosts) > 0
+    run: { targets: hosts, service: mirror_maker, do: start }
+    timeout: 2m
+    if_failed: not_done
+    if_in_doubt: not_done
+
+  - id: done
+    finish:
+      outcome: succeeded
+      message: >-
+        the mirror into ${{ parameters.datacenter }}
+        ${{ {'ready': 'can be controlled', 'stop': 'is stopped', 'start': 'is started'}[parameters.action] }}
+  - id: not_done
+    finish:
+      outcome: failed
+      message: >-
+        the mirror into ${{ parameters.datacenter }}
+        ${{ {'ready': 'cannot be controlled', 'stop': 'may still be running', 'start': 'may not be running'}[parameters.action] }}:
+        ${{ run.reason }}
+  - id: invalid
+    finish: { outcome: failed, message: "${{ mistake }}" }

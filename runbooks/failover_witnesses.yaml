@@ -1,0 +1,107 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+#
+# Asks the witnesses whether they can connect to a cluster's brokers. A witness needs only SSH, and bash or nc.
+#
+# A witness whose own network has failed reaches nothing, and would report every cluster as isolated. Its result
+# therefore counts only if it reaches a broker of the other cluster.
+#
+# This is a building block: it notifies no channel, and leaves that to the runbook that calls it.
+runbook: failover_witnesses
+title: Check from several places whether a cluster is isolated
+severity: critical
+owner: kafka-platform
+
+parameters:
+  brokers: { type: string, description: "The brokers to check, as HOST:PORT,HOST:PORT" }
+  other_brokers: { type: string, description: The brokers of the other cluster }
+  expect: { type: enum, values: [isolated, reachable], default: isolated, description: The result that every witness must report }
+  period: { type: duration, default: 0s, description: How long the brokers must stay isolated }
+
+targets:
+  witnesses: { role: witness }
+
+deadline: 24h
+
+steps:
+  - id: prepare
+    set:
+      # Exit status: 0 if a broker accepts a connection, 1 if none does, and 2 if that is unknown.
+      script: |
+        r'''LC_ALL=C; export LC_ALL; set -f
+        connect() {
+          host=${2%:*} port=${2##*:}; host=${host#\[}; host=${host%\]}
+          if command -v bash >/dev/null 2>&1; then
+            said=$(timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$host" "$port" 2>&1); status=$?
+          else
+            said=$(timeout 3 nc -w 3 "$host" "$port" </dev/null 2>&1); status=$?
+          fi
+          case "$status $said" in
+            "0 "*) echo "$1 open $2" ;;
+            124*|143*|*refused*|*"imed out"*|*"No route to host"*|*"is unreachable"*) echo "$1 closed $2" ;;
+            *) echo "$1 unknown $2: $said" | head -n 1 ;;
+          esac
+        }
+        found=$(IFS=,; for one in $1; do connect broker "$one" & done; for one in $2; do connect other "$one" & done; wait)
+        case $found in
+          *"broker open"*) echo "reaches the brokers"; exit 0 ;;
+          *"broker unknown"*) echo "$found" | sed -n 's/^broker unknown/cannot check/p' | head -n 1; exit 2 ;;
+          *"other open"*) echo "reaches only the other cluster"; exit 1 ;;
+          *) echo "reaches neither cluster"; exit 2 ;;
+        esac'''
+      mistake: >-
+        size(witnesses) < 2 ? 'at least 2 nodes need the role witness, and the configuration has ' + string(size(witnesses))
+        : [parameters.brokers, parameters.other_brokers].all(list, list.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$'))) ? ''
+        : 'write the brokers as HOST:PORT,HOST:PORT'
+  - id: is_valid
+    choose:
+      - when: mistake == ''
+        next: watch
+      - otherwise: invalid
+      - if_unknown: invalid
+
+  - id: watch
+    title: Wait for a witness to reach the brokers
+    when: parameters.expect == 'isolated' && parameters.period > duration('0s')
+    wait:
+      targets: witnesses.filter(n, mistake == '')
+      ssh: { command: [sh, -c, "${{ script }}", can-reach, "${{ parameters.brokers }}", "${{ parameters.other_brokers }}"] }
+      until: results.exists(r, r.answered && r.exit_status == 0)
+      every: 10s
+    timeout: parameters.period
+    if_timed_out: ask                      # no witness reached them
+  - id: has_returned
+    choose:
+      - when: steps.watch.outcome == 'succeeded'
+        next: returned
+      - otherwise: ask
+
+  # A witness may have stopped answering during the wait, so each one must confirm.
+  - id: ask
+    title: Ask every witness
+    probe:
+      targets: witnesses.filter(n, mistake == '')
+      ssh: { command: [sh, -c, "${{ script }}", can-reach, "${{ parameters.brokers }}", "${{ parameters.other_brokers }}"] }
+    timeout: 30s
+  - id: summarize
+    set:
+      reports: >-
+        steps.ask.results.map(r, r.target.name + (r.problem == '' ? ' ' + r.stdout.trim() : ' cannot be asked: ' + r.problem)).join('; ')
+      statuses: "steps.ask.results.map(r, r.problem == '' ? r.exit_status : 2)"
+  - id: decide
+    choose:
+      - when: "statuses.all(s, s == (parameters.expect == 'isolated' ? 1 : 0))"
+        next: confirmed
+      - when: parameters.expect == 'isolated' && 0 in statuses
+        next: reachable
+      - otherwise: not_confirmed
+
+  - id: confirmed
+    finish: { outcome: succeeded, message: "${{ reports }}" }
+  - id: reachable
+    finish: { outcome: not_needed, message: "${{ reports }}" }
+  - id: returned
+    finish: { outcome: not_needed, message: "a witness reached the brokers after ${{ run.elapsed }}" }
+  - id: not_confirmed
+    finish: { outcome: failed, message: "the witnesses do not confirm that the brokers are ${{ parameters.expect }}: ${{ reports }}" }
+  - id: invalid
+    finish: { outcome: failed, message: "${{ mistake }}" }
