@@ -345,6 +345,7 @@ let package = Package(
                 "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
+        tests("FailoverTests", ["SSHClient", "TestSupport", "selfheal"]),
         tests(
             "GeneratedFilesTests",
             [
