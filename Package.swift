@@ -184,6 +184,7 @@ let package = Package(
             [
                 "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan", "RunPorts",
                 "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
+                "WebAPI",
             ]
         ),
 
@@ -231,7 +232,7 @@ let package = Package(
 
         // Server: the control socket and HTTP.
         module("Server/SocketAPI", ["ControlAPI", "ControlSocket", "RunVocabulary"]),
-        module("Server/WebAPI"),
+        module("Server/WebAPI", ["ControlAPI", "HTTPService", "RunVocabulary"]),
         wrapper("Server/ControlSocket"),
         module(
             "Server/HTTPService",
@@ -251,7 +252,7 @@ let package = Package(
                 "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
                 "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
                 "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO",
+                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -358,6 +359,7 @@ let package = Package(
             "InventoryImportTests",
             ["InventoryImport", "RunPlan", "RunbookSource", "RunbookYAML", "SelfhealConfiguration"]
         ),
+        tests("WebTests", ["CurlTransfer", "RunVocabulary", "TestSupport", "selfheal"]),
         tests("IntegrationTests", ["LabBrokers", "TestSupport", "selfheal"]),
         tests(
             "LanguageServerTests",

@@ -93,7 +93,13 @@ package struct Timeline {
                 return Line(at: at, weight: weight, text: "\(delivery.channel): \(text) (\(what)\(notice))")
             }
         case .voted(let step, let vote, _):
-            return vote.voided.map { Line(at: at, weight: .alarm, text: "the approval of \($0) at \(step) is void: they are no longer an approver") }
+            return vote.voided.map {
+                Line(
+                    at: at,
+                    weight: .alarm,
+                    text: "the approval of \($0) at \(step) is void: they are no longer an approver"
+                )
+            }
         case .observed, .probed, .clockReached: return []
         }
     }

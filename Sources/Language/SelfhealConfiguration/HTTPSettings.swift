@@ -61,7 +61,11 @@ extension KeyTable {
         "http",
         [
             Key("listen", .text, required: true, "A numeric address and a port, such as 127.0.0.1:9480."),
-            Key("url", .text, "The address at which users reach the daemon, such as https://selfheal.example.com. Links use it."),
+            Key(
+                "url",
+                .text,
+                "The address at which users reach the daemon, such as https://selfheal.example.com. Links use it."
+            ),
             Key(
                 "alertmanager",
                 .table(.httpKey),

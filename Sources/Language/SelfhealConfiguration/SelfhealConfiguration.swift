@@ -249,7 +249,12 @@ extension SelfhealConfiguration {
         Key("notifications", .table(.notifications), "The notification channels."),
         Key("monitoring", section: .monitoring, \Self.watch, "The daemon's health checks."),
         Key("watch", section: .watch, \Self.watch, "The runbooks that the daemon triggers, and its guard rails."),
-        Key("http", optionalSection: .http, \Self.http, "The daemon's HTTP server, for the API, metrics, health and alerts."),
+        Key(
+            "http",
+            optionalSection: .http,
+            \Self.http,
+            "The daemon's HTTP server, for the API, metrics, health and alerts."
+        ),
         Key("logging", section: LogSettings.keys, \Self.logging, "The daemon's log."),
         Key(
             "retention",

@@ -44,7 +44,15 @@ package struct Principal: Hashable, Sendable {
     }
 
     /// A caller who has not signed in, and may do nothing.
-    package static let anonymous = Principal(name: "anonymous", roles: [], authentication: .anonymous, isListed: false, isEngineUser: false, isPrivileged: false, permissions: [])
+    package static let anonymous = Principal(
+        name: "anonymous",
+        roles: [],
+        authentication: .anonymous,
+        isListed: false,
+        isEngineUser: false,
+        isPrivileged: false,
+        permissions: []
+    )
 
     /// Whether the caller may perform the action on this resource, or on some resource for `nil`.
     package func may(_ action: Permission.Action, on resource: String?) -> Bool {

@@ -22,7 +22,11 @@ package protocol RemoteControl: ControlAPI {
     func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus]
     func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry]
     func runbook(_ name: String, as principal: Principal) async throws(ControlFailure) -> RunbookDetail
-    func plan(_ runbook: String, _ options: RunOptions, as principal: Principal) async throws(ControlFailure) -> PlanOutline
+    func plan(
+        _ runbook: String,
+        _ options: RunOptions,
+        as principal: Principal
+    ) async throws(ControlFailure) -> PlanOutline
     func runs(_ query: RunQuery, as principal: Principal) async throws(ControlFailure) -> RunPage
     /// Returns a run with its timeline from a line on, or with the end of its timeline for `nil`.
     func run(_ id: String, from line: Int?, as principal: Principal) async throws(ControlFailure) -> RunDetail

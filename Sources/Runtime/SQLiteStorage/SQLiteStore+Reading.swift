@@ -118,7 +118,12 @@ extension SQLiteStore {
     /// Excludes runs that are being pruned, which may be incomplete.
     private static let selectOne = selectRun + " WHERE id = ? AND state <> 'forgotten'"
 
-    private static func pageCondition(before: String?, runbooks: [String]?, state: String?, limit: Int) -> (sql: String, arguments: StatementArguments) {
+    private static func pageCondition(
+        before: String?,
+        runbooks: [String]?,
+        state: String?,
+        limit: Int
+    ) -> (sql: String, arguments: StatementArguments) {
         var sql = " WHERE state <> 'forgotten'"
         var arguments = StatementArguments()
         if let before {

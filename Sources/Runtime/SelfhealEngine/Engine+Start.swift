@@ -47,7 +47,8 @@ extension Engine {
         let founding = StoreLog.NewRun(
             row: try self.row(of: binding, source),
             alert: alert,
-            settings: try (pin.map { [try $0.setting(of: binding.run)] } ?? []) + self.storedSettings(of: binding, cause: cause),
+            settings: try (pin.map { [try $0.setting(of: binding.run)] } ?? [])
+                + self.storedSettings(of: binding, cause: cause),
             isDone: founded
         )
         return try await self.stopping(binding.run) {

@@ -199,7 +199,12 @@ package final class Engine: Sendable {
     // MARK: Runs
 
     /// Persists a new run, together with the answer to its alert, without starting it.
-    package func create(_ binding: RunBinding, source: String, cause: String? = nil, answering alert: Int64? = nil) async throws {
+    package func create(
+        _ binding: RunBinding,
+        source: String,
+        cause: String? = nil,
+        answering alert: Int64? = nil
+    ) async throws {
         let (row, settings) = (try self.row(of: binding, source), try self.storedSettings(of: binding, cause: cause))
         try await self.store.createRun(row, first: [], answering: alert, settings: settings)
         self.state.withLock { state in

@@ -31,7 +31,9 @@ extension HTTPRequest {
     /// Returns the value of a cookie, or `nil` if it is absent.
     package func cookie(_ name: String) -> String? {
         let pairs = self.headers.filter { $0.name == "cookie" }.flatMap { $0.value.split(separator: ";") }
-        return pairs.map { $0.drop { $0 == " " } }.first { $0.hasPrefix("\(name)=") }.map { String($0.dropFirst(name.count + 1)) }
+        return pairs.map { $0.drop { $0 == " " } }.first { $0.hasPrefix("\(name)=") }.map {
+            String($0.dropFirst(name.count + 1))
+        }
     }
 }
 

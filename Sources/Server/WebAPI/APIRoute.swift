@@ -50,26 +50,53 @@ package struct APIRoute: Sendable {
     let name: String
     let summary: String
     var parameters: [Parameter] = []
-    var body: (any Decodable.Type)?
-    var result: (any Decodable.Type)?
+    var body: (any (Decodable & Sendable).Type)?
+    var result: (any (Decodable & Sendable).Type)?
     var status = 200
     var contentType = "application/json"
     let handle: @Sendable (Call) async throws -> HTTPAnswer
 
-    static func get<Result: Codable>(
-        _ path: String, _ name: String, _ summary: String, rule: Rule, parameters: [Parameter] = [],
+    static func get<Result: Codable & Sendable>(
+        _ path: String,
+        _ name: String,
+        _ summary: String,
+        rule: Rule,
+        parameters: [Parameter] = [],
         _ handle: @escaping @Sendable (Call) async throws -> Result
     ) -> APIRoute {
-        APIRoute(method: "GET", path: path, rule: rule, name: name, summary: summary, parameters: parameters, result: Result.self) {
+        APIRoute(
+            method: "GET",
+            path: path,
+            rule: rule,
+            name: name,
+            summary: summary,
+            parameters: parameters,
+            result: Result.self
+        ) {
             HTTPAnswer(200, json: try await handle($0))
         }
     }
 
-    static func post<Body: Codable, Result: Codable>(
-        _ path: String, _ name: String, _ summary: String, rule: Rule, parameters: [Parameter] = [], status: Int = 200,
+    static func post<Body: Codable & Sendable, Result: Codable & Sendable>(
+        _ path: String,
+        _ name: String,
+        _ summary: String,
+        rule: Rule,
+        parameters: [Parameter] = [],
+        status: Int = 200,
         _ handle: @escaping @Sendable (Call, Body) async throws -> Result
     ) -> APIRoute {
-        APIRoute(method: "POST", path: path, rule: rule, name: name, summary: summary, parameters: parameters, body: Body.self, result: Result.self, status: status) {
+        APIRoute(
+            method: "POST",
+            path: path,
+            rule: rule,
+            name: name,
+            summary: summary,
+            parameters: parameters,
+            body: Body.self,
+            result: Result.self,
+            status: status
+        ) {
             HTTPAnswer(status, json: try await handle($0, self.decode($0.request.body)))
         }
     }
@@ -89,7 +116,10 @@ package struct APIRoute: Sendable {
         }
         let known = (TypeSchema.of(Body.self)["properties"]?.members ?? []).map(\.name)
         if let unknown = json.members?.first(where: { !known.contains($0.name) }) {
-            throw ControlFailure(.invalid, "the body has the unknown field '\(unknown.name.printable)'; available: \(known.joined(separator: ", "))")
+            throw ControlFailure(
+                .invalid,
+                "the body has the unknown field '\(unknown.name.printable)'; available: \(known.joined(separator: ", "))"
+            )
         }
         do {
             return try JSONDecoding.decode(from: json)

@@ -37,7 +37,12 @@ enum EventStream {
             forward.cancel()
             beat.cancel()
         }
-        var answer = HTTPAnswer(200, "", contentType: self.contentType, headers: HTTPAnswer.privateHeaders + [HTTPHeader("X-Accel-Buffering", "no")])
+        var answer = HTTPAnswer(
+            200,
+            "",
+            contentType: self.contentType,
+            headers: HTTPAnswer.privateHeaders + [HTTPHeader("X-Accel-Buffering", "no")]
+        )
         answer.stream = stream
         return answer
     }

@@ -96,7 +96,10 @@ private struct Fields<Key: CodingKey>: KeyedDecodingContainerProtocol {
         return value
     }
 
-    func nestedContainer<Nested: CodingKey>(keyedBy type: Nested.Type, forKey key: Key) throws -> KeyedDecodingContainer<Nested> { throw UnsupportedShape() }
+    func nestedContainer<Nested: CodingKey>(
+        keyedBy type: Nested.Type,
+        forKey key: Key
+    ) throws -> KeyedDecodingContainer<Nested> { throw UnsupportedShape() }
     func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer { throw UnsupportedShape() }
     func superDecoder() throws -> any Decoder { throw UnsupportedShape() }
     func superDecoder(forKey key: Key) throws -> any Decoder { throw UnsupportedShape() }

@@ -10,7 +10,9 @@ extension WebAPI {
     private static let cluster = APIRoute.Parameter(name: "cluster", description: "Only this cluster.")
     private static let runbook = APIRoute.Parameter(name: "runbook", description: "Only this runbook.")
     private static let idempotencyKey = APIRoute.Parameter(
-        name: "Idempotency-Key", description: "A repeated request with the same key returns the same run, for 24 hours.", isHeader: true
+        name: "Idempotency-Key",
+        description: "A repeated request with the same key returns the same run, for 24 hours.",
+        isHeader: true
     )
     private static let runFilters: [APIRoute.Parameter] = [
         runbook, cluster, .init(name: "state", description: "A state, an outcome, or 'unfinished'."),
@@ -18,28 +20,57 @@ extension WebAPI {
         .init(name: "limit", description: "The size of the page: 1 to 500, and 50 by default.", isNumber: true),
     ]
     private static let firstLine = APIRoute.Parameter(
-        name: "from", description: "The first line of the timeline. By default its last 500 lines are returned.", isNumber: true
+        name: "from",
+        description: "The first line of the timeline. By default its last 500 lines are returned.",
+        isNumber: true
     )
 
     var clusterRoutes: [APIRoute] {
         let control = self.control
         let events = APIRoute(
-            method: "GET", path: "/events", rule: .permission(.read), name: "followEvents",
-            summary: "Server-sent events about runs, nodes and freezes.", contentType: EventStream.contentType
+            method: "GET",
+            path: "/events",
+            rule: .permission(.read),
+            name: "followEvents",
+            summary: "Server-sent events about runs, nodes and freezes.",
+            contentType: EventStream.contentType
         ) { EventStream.answer(try await control.changes(as: $0.principal)) }
         return [
             .get("/me", "getCaller", "The caller's name, roles and permissions.", rule: .signedIn) { call in
-                CallerStatus(name: call.principal.name.text, roles: call.principal.roles, permissions: call.principal.permissions.map(\.text))
+                CallerStatus(
+                    name: call.principal.name.text,
+                    roles: call.principal.roles,
+                    permissions: call.principal.permissions.map(\.text)
+                )
             },
-            .get("/nodes", "listNodes", "The nodes and their health.", rule: .permission(.read)) { try await control.nodes(as: $0.principal) },
-            .get("/why", "explain", "Why runbooks did or did not start.", rule: .permission(.read), parameters: [Self.runbook, Self.cluster]) { call in
-                try await self.confirm(.why(runbook: call.request.query["runbook"], cluster: call.request.query["cluster"]), call)
+            .get("/nodes", "listNodes", "The nodes and their health.", rule: .permission(.read)) {
+                try await control.nodes(as: $0.principal)
             },
-            .get("/freezes", "listFreezes", "The active freezes.", rule: .permission(.read)) { try await control.freezes(as: $0.principal) },
-            .post("/freeze", "freeze", "Blocks triggers and commands that change something.", rule: .permission(.freeze)) { (call, body: FreezeBody) in
+            .get(
+                "/why",
+                "explain",
+                "Why runbooks did or did not start.",
+                rule: .permission(.read),
+                parameters: [Self.runbook, Self.cluster]
+            ) { call in
+                try await self.confirm(
+                    .why(runbook: call.request.query["runbook"], cluster: call.request.query["cluster"]),
+                    call
+                )
+            },
+            .get("/freezes", "listFreezes", "The active freezes.", rule: .permission(.read)) {
+                try await control.freezes(as: $0.principal)
+            },
+            .post(
+                "/freeze",
+                "freeze",
+                "Blocks triggers and commands that change something.",
+                rule: .permission(.freeze)
+            ) { (call, body: FreezeBody) in
                 try await self.confirm(.freeze(because: Self.required(body.reason), cluster: body.cluster), call)
             },
-            .post("/unfreeze", "unfreeze", "Lifts a freeze.", rule: .permission(.freeze)) { (call, body: UnfreezeBody) in
+            .post("/unfreeze", "unfreeze", "Lifts a freeze.", rule: .permission(.freeze)) {
+                (call, body: UnfreezeBody) in
                 try await self.confirm(body.cluster.map { .unfreezeCluster($0) } ?? .unfreeze, call)
             },
             events,
@@ -49,15 +80,34 @@ extension WebAPI {
     var runbookRoutes: [APIRoute] {
         let control = self.control
         return [
-            .get("/runbooks", "listRunbooks", "The runbooks that the daemon has loaded.", rule: .permission(.read)) { try await control.runbooks(as: $0.principal) },
+            .get("/runbooks", "listRunbooks", "The runbooks that the daemon has loaded.", rule: .permission(.read)) {
+                try await control.runbooks(as: $0.principal)
+            },
             .get("/runbooks/{runbook}", "getRunbook", "A runbook's source and parameters.", rule: .permission(.read)) {
                 try await control.runbook($0[path: "runbook"], as: $0.principal)
             },
-            .post("/runbooks/{runbook}/plan", "planRun", "The commands that a run would send. No host is contacted.", rule: .permission(.read)) { (call, body: RunOptions) in
+            .post(
+                "/runbooks/{runbook}/plan",
+                "planRun",
+                "The commands that a run would send. No host is contacted.",
+                rule: .permission(.read)
+            ) { (call, body: RunOptions) in
                 try await control.plan(call[path: "runbook"], body, as: call.principal)
             },
-            .post("/runbooks/{runbook}/start", "startRun", "Starts a run.", rule: .permission(.start), parameters: [Self.idempotencyKey], status: 201) { (call, body: RunOptions) in
-                try await control.start(call[path: "runbook"], body, idempotencyKey: call.request.header("idempotency-key"), as: call.principal)
+            .post(
+                "/runbooks/{runbook}/start",
+                "startRun",
+                "Starts a run.",
+                rule: .permission(.start),
+                parameters: [Self.idempotencyKey],
+                status: 201
+            ) { (call, body: RunOptions) in
+                try await control.start(
+                    call[path: "runbook"],
+                    body,
+                    idempotencyKey: call.request.header("idempotency-key"),
+                    as: call.principal
+                )
             },
         ]
     }
@@ -65,27 +115,62 @@ extension WebAPI {
     var runRoutes: [APIRoute] {
         let control = self.control
         return [
-            .get("/runs", "listRuns", "A page of runs, newest first.", rule: .permission(.read), parameters: Self.runFilters) { call in
+            .get(
+                "/runs",
+                "listRuns",
+                "A page of runs, newest first.",
+                rule: .permission(.read),
+                parameters: Self.runFilters
+            ) { call in
                 let query = call.request.query
                 return try await control.runs(
-                    RunQuery(runbook: query["runbook"], state: query["state"], cluster: query["cluster"], before: query["before"], limit: call.number("limit")),
+                    RunQuery(
+                        runbook: query["runbook"],
+                        state: query["state"],
+                        cluster: query["cluster"],
+                        before: query["before"],
+                        limit: call.number("limit")
+                    ),
                     as: call.principal
                 )
             },
-            .get("/runs/{run}", "getRun", "A run with its open gates, commands and timeline.", rule: .permission(.read), parameters: [Self.firstLine]) {
+            .get(
+                "/runs/{run}",
+                "getRun",
+                "A run with its open gates, commands and timeline.",
+                rule: .permission(.read),
+                parameters: [Self.firstLine]
+            ) {
                 try await control.run($0[path: "run"], from: $0.number("from"), as: $0.principal)
             },
-            .post("/runs/{run}/approve", "approve", "Approves the gate with this digest.", rule: .permission(.approve)) { (call, body: VoteBody) in
+            .post("/runs/{run}/approve", "approve", "Approves the gate with this digest.", rule: .permission(.approve))
+            { (call, body: VoteBody) in
                 try await self.confirm(body.request(.granted, in: call[path: "run"]), call)
             },
-            .post("/runs/{run}/deny", "deny", "Denies the gate with this digest.", rule: .permission(.approve)) { (call, body: VoteBody) in
+            .post("/runs/{run}/deny", "deny", "Denies the gate with this digest.", rule: .permission(.approve)) {
+                (call, body: VoteBody) in
                 try await self.confirm(body.request(.denied, in: call[path: "run"]), call)
             },
-            .post("/runs/{run}/cancel", "cancelRun", "Cancels a run.", rule: .permission(.cancel)) { (call, body: CancelBody) in
+            .post("/runs/{run}/cancel", "cancelRun", "Cancels a run.", rule: .permission(.cancel)) {
+                (call, body: CancelBody) in
                 try await self.confirm(.cancel(run: call[path: "run"], because: body.reason ?? ""), call)
             },
-            .post("/runs/{run}/settle", "settle", "Records whether a command in doubt took effect.", rule: .permission(.settle)) { (call, body: SettleBody) in
-                try await self.confirm(.settle(run: call[path: "run"], step: body.step, target: body.target, happened: body.happened, because: Self.required(body.reason)), call)
+            .post(
+                "/runs/{run}/settle",
+                "settle",
+                "Records whether a command in doubt took effect.",
+                rule: .permission(.settle)
+            ) { (call, body: SettleBody) in
+                try await self.confirm(
+                    .settle(
+                        run: call[path: "run"],
+                        step: body.step,
+                        target: body.target,
+                        happened: body.happened,
+                        because: Self.required(body.reason)
+                    ),
+                    call
+                )
             },
         ]
     }
@@ -108,6 +193,14 @@ extension WebAPI {
 
 extension VoteBody {
     fileprivate func request(_ decision: OperatorRequest.VoteDecision, in run: String) -> OperatorRequest {
-        .vote(run: run, step: self.step, decision: decision, digest: self.digest, comment: self.comment ?? "", speakingFor: nil, inputs: self.inputs ?? [:])
+        .vote(
+            run: run,
+            step: self.step,
+            decision: decision,
+            digest: self.digest,
+            comment: self.comment ?? "",
+            speakingFor: nil,
+            inputs: self.inputs ?? [:]
+        )
     }
 }

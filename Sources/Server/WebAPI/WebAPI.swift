@@ -17,7 +17,13 @@ package struct WebAPI: Sendable {
 
     /// Every route of the API.
     package var table: [APIRoute] {
-        let document = APIRoute(method: "GET", path: "/openapi.json", rule: .anyone, name: "describe", summary: "This document.") { _ in
+        let document = APIRoute(
+            method: "GET",
+            path: "/openapi.json",
+            rule: .anyone,
+            name: "describe",
+            summary: "This document."
+        ) { _ in
             HTTPAnswer(200, json: OpenAPIDocument.json(of: self.table))
         }
         return [document] + self.clusterRoutes + self.runbookRoutes + self.runRoutes
@@ -51,7 +57,9 @@ package struct WebAPI: Sendable {
             if case .permission(let action) = route.rule {
                 try principal.require(action, on: nil)
             }
-            if let unknown = request.query.keys.sorted().first(where: { name in !route.parameters.contains { $0.name == name && !$0.isHeader } }) {
+            if let unknown = request.query.keys.sorted().first(where: { name in
+                !route.parameters.contains { $0.name == name && !$0.isHeader }
+            }) {
                 return Problem.answer(400, "unknown query parameter '\(unknown.printable)'")
             }
             return try await route.handle(APIRoute.Call(request: request, principal: principal))

@@ -64,7 +64,9 @@ package struct VerificationReport: Sendable {
         self.best = verification.preview.shortest
         self.unboundedReason = time.unboundedReason
         self.worstInDoubt = time.inDoubt
-        self.texts = Array(Oracle(verification.binding, prints: verification.assumptions.prints).commonTexts.dropFirst())
+        self.texts = Array(
+            Oracle(verification.binding, prints: verification.assumptions.prints).commonTexts.dropFirst()
+        )
         self.values =
             verification.binding.shownParameters.map { "\($0.name)=\($0.text)" }
             + (plan.settings ?? []).map { "\($0.name)=\($0.value.text)" }

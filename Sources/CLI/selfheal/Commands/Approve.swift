@@ -58,7 +58,10 @@ struct VoteArguments: ParsableArguments {
     /// Votes through the API, for the question that is open now unless a digest is given.
     func send(_ route: String, digest: String?, inputs: [String: String]? = nil, to client: RemoteClient) async throws {
         let digest = if let digest { digest } else { try await client.gate(at: self.step, of: self.run).digest }
-        try await client.confirm(["runs", self.run, route], VoteBody(digest: digest, step: self.step, comment: self.comment, inputs: inputs))
+        try await client.confirm(
+            ["runs", self.run, route],
+            VoteBody(digest: digest, step: self.step, comment: self.comment, inputs: inputs)
+        )
     }
 
     func send(
@@ -115,22 +118,32 @@ struct Approve: AsyncParsableCommand {
         if let client = try self.vote.client() {
             if isAsked {
                 let gate = try await client.gate(at: self.vote.step, of: self.vote.run)
-                (digest, inputs) = (gate.digest, try await self.confirm(gate.question, gate.inputs.map(\.question), given: inputs))
+                (digest, inputs) = (
+                    gate.digest, try await self.confirm(gate.question, gate.inputs.map(\.question), given: inputs)
+                )
             }
             return try await self.vote.send("approve", digest: digest, inputs: inputs, to: client)
         }
         let configuration = try self.vote.configuration.loadForOperator()
         if isAsked {
             let request = OperatorRequest.question(run: self.vote.run, step: self.vote.step)
-            let question = try await OperatorOptions.answer(configuration) { line throws(EngineError) in try await line.send(request) }
-            (digest, inputs) = (question.digest, try await self.confirm(question.text, question.inputs ?? [], given: inputs))
+            let question = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
+                try await line.send(request)
+            }
+            (digest, inputs) = (
+                question.digest, try await self.confirm(question.text, question.inputs ?? [], given: inputs)
+            )
         }
         try await self.vote.send(.granted, digest: digest, inputs: inputs, configuration)
         await StoreState(configuration: configuration).printFreezeNotice()
     }
 
     /// Shows a question, asks for its inputs and for confirmation, and returns the inputs.
-    private func confirm(_ question: String, _ asked: [QuestionInput], given: [String: String]) async throws -> [String: String] {
+    private func confirm(
+        _ question: String,
+        _ asked: [QuestionInput],
+        given: [String: String]
+    ) async throws -> [String: String] {
         Terminal.printMessage(question.printableLines)
         // A shell makes a typed command the leader of the foreground process group. A command in a script is not, and must not block.
         guard !self.yes, tcgetpgrp(STDIN_FILENO) == getpid() else {
@@ -169,13 +182,20 @@ struct Deny: AsyncParsableCommand {
 extension GateDetail {
     fileprivate var question: String {
         let agreed = self.inputs.compactMap { input in input.agreed.map { " \(input.name)=\($0)" } }.joined()
-        let earlier = "\nApproved by \(self.approvedBy.joined(separator: " and "))\(agreed.isEmpty ? "" : " with\(agreed)")"
-        return "The run is waiting for approval at '\(self.step)':\n\(self.message)\(self.approvedBy.isEmpty ? "" : earlier)"
+        let earlier =
+            "\nApproved by \(self.approvedBy.joined(separator: " and "))\(agreed.isEmpty ? "" : " with\(agreed)")"
+        return
+            "The run is waiting for approval at '\(self.step)':\n\(self.message)\(self.approvedBy.isEmpty ? "" : earlier)"
     }
 }
 
 extension ValueField {
     fileprivate var question: QuestionInput {
-        QuestionInput(name: self.name, expectation: self.expectation, defaultText: self.defaultText, agreedText: self.agreed)
+        QuestionInput(
+            name: self.name,
+            expectation: self.expectation,
+            defaultText: self.defaultText,
+            agreedText: self.agreed
+        )
     }
 }

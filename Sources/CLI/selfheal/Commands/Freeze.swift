@@ -83,8 +83,11 @@ struct Why: AsyncParsableCommand {
 
     func run() async throws {
         if let client = try self.remote.client() {
-            let answer: Confirmation = try await client.get(["why"], query: ["runbook": self.runbook, "cluster": self.cluster.name])
-return Terminal.output(answer.message.printableLines)
+            let answer: Confirmation = try await client.get(
+                ["why"],
+                query: ["runbook": self.runbook, "cluster": self.cluster.name]
+            )
+            return Terminal.output(answer.message.printableLines)
         }
         try await OperatorOptions.send(
             .why(runbook: self.runbook, cluster: self.cluster.name),

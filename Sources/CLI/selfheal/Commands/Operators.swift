@@ -138,7 +138,7 @@ struct Settle: AsyncParsableCommand {
     func run() async throws {
         if let client = try self.remote.client() {
             let body = SettleBody(step: self.step, target: self.target, happened: self.happened, reason: self.because)
-return try await client.confirm(["runs", self.run, "settle"], body)
+            return try await client.confirm(["runs", self.run, "settle"], body)
         }
         try await OperatorOptions.send(
             .settle(

@@ -43,8 +43,11 @@ struct PlanCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let client = try self.remote.client() {
-            let options = RunOptions(cluster: self.cluster.name, parameters: try self.parameters.namedValues(of: "--param"))
-return try await client.printPlan(of: self.file, options, self.format)
+            let options = RunOptions(
+                cluster: self.cluster.name,
+                parameters: try self.parameters.namedValues(of: "--param")
+            )
+            return try await client.printPlan(of: self.file, options, self.format)
         }
         let (all, incomplete) =
             try self.configuration.standalone(toRun: self.file).map { ($0, [IncompleteChannel]()) }

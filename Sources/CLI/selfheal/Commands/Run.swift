@@ -59,10 +59,16 @@ struct Run: AsyncParsableCommand {
     func run() async throws {
         if let client = try self.remote.client() {
             guard !self.dryRun, self.parameterFiles.isEmpty else {
-throw ValidationError("--dry-run and --param-file work only on the daemon's machine; 'selfheal plan' works with --server")
-}
-let parameters = try self.parameters.namedValues(of: "--param")
-return try await client.run(self.file, RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway), isQuiet: self.quiet)
+                throw ValidationError(
+                    "--dry-run and --param-file work only on the daemon's machine; 'selfheal plan' works with --server"
+                )
+            }
+            let parameters = try self.parameters.namedValues(of: "--param")
+            return try await client.run(
+                self.file,
+                RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway),
+                isQuiet: self.quiet
+            )
         }
         let all = try self.configuration.standalone(toRun: self.file) ?? self.configuration.load()
         let configuration = try all.selectingOrExit(self.cluster.name)

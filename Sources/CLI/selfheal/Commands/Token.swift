@@ -22,7 +22,10 @@ struct TokenCommand: ParsableCommand {
             abstract: "Create a token and print it. Only its digest is stored."
         )
 
-        @Option(name: .customLong("for"), help: "The person under 'people:' whom the token identifies. Defaults to you.")
+        @Option(
+            name: .customLong("for"),
+            help: "The person under 'people:' whom the token identifies. Defaults to you."
+        )
         var person: String?
 
         @Option(help: "A note on its purpose.")
@@ -37,7 +40,9 @@ struct TokenCommand: ParsableCommand {
             guard let lifetime = Milliseconds(text: self.expires) else {
                 throw ValidationError("--expires needs a duration, such as 12h or 90d")
             }
-            try await self.configuration.printCredential(.createToken(person: self.person, label: self.label, lifetime: lifetime))
+            try await self.configuration.printCredential(
+                .createToken(person: self.person, label: self.label, lifetime: lifetime)
+            )
         }
     }
 
@@ -56,7 +61,9 @@ struct TokenCommand: ParsableCommand {
             }
             var table = TextTable(["ID", "PERSON", "EXPIRES", "LABEL"])
             for token in tokens {
-                table.add([token.id, token.person, CalendarText.utc(Instant(milliseconds: token.expiresAt)), token.label])
+                table.add([
+                    token.id, token.person, CalendarText.utc(Instant(milliseconds: token.expiresAt)), token.label,
+                ])
             }
             tokens.isEmpty ? Terminal.printMessage("there are no tokens") : Terminal.output(table.text)
         }
@@ -94,7 +101,9 @@ struct LoginLink: AsyncParsableCommand {
 
 extension ConfigurationOption {
     fileprivate func send(_ request: CredentialRequest) async throws -> OperatorAnswer {
-        try await OperatorOptions.answer(try self.loadForOperator()) { client throws(EngineError) in try await client.send(request) }
+        try await OperatorOptions.answer(try self.loadForOperator()) { client throws(EngineError) in
+            try await client.send(request)
+        }
     }
 
     /// Prints the secret alone to standard output, so that scripts can capture it.

@@ -137,7 +137,11 @@ final class ServiceFiles: Sendable {
     }
 
     /// Returns a runbook once for each monitor that watches it.
-    private func runbooks(at path: String, isManual: Bool, _ configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
+    private func runbooks(
+        at path: String,
+        isManual: Bool,
+        _ configuration: SelfhealConfiguration
+    ) throws -> [Daemon.Runbook] {
         let file = RunbookFile.load(path)
         guard let written = file.plan else {
             Terminal.printMessage(DiagnosticRenderer(files: file.files).render(file.diagnostics))

@@ -17,7 +17,10 @@ extension RemoteClient {
         var before: String?
         repeat {
             let size = cluster == nil ? min(limit - runs.count, Self.maxPage) : Self.maxPage
-            let page: RunPage = try await self.get(["runs"], query: ["cluster": cluster, "before": before, "limit": "\(size)"])
+            let page: RunPage = try await self.get(
+                ["runs"],
+                query: ["cluster": cluster, "before": before, "limit": "\(size)"]
+            )
             (runs, before) = (Array((runs + page.runs).prefix(limit)), page.next)
         } while before != nil && runs.count < limit
         guard format == .text else {
@@ -26,7 +29,10 @@ extension RemoteClient {
         var table = TextTable(["RUN", "RUNBOOK", "STATE", "REQUESTED BY", "STARTED", "CLUSTER"])
         for run in runs {
             let started = CalendarText.utc(Instant(milliseconds: run.createdAt))
-            table.add([run.run, run.runbook, run.outcome ?? run.state, run.requestedBy, started, run.clusters.joined(separator: ", ")])
+            table.add([
+                run.run, run.runbook, run.outcome ?? run.state, run.requestedBy, started,
+                run.clusters.joined(separator: ", "),
+            ])
         }
         runs.isEmpty ? Terminal.printMessage("there are no runs yet") : Terminal.output(table.text.printableLines)
     }
@@ -46,7 +52,9 @@ extension RemoteClient {
         guard format == .text else {
             return Terminal.output(try JSONEncoding.encode(run).prettyText)
         }
-        let (entry, parameters) = (run.summary, run.parameters.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" })
+        let (entry, parameters) = (
+            run.summary, run.parameters.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        )
         let head = [
             "run          \(entry.run)", "runbook      \(entry.runbook): \(entry.title)",
             "requested    by \(entry.requestedBy) at \(CalendarText.utc(Instant(milliseconds: entry.createdAt)))",
@@ -55,7 +63,9 @@ extension RemoteClient {
             "outcome      \(entry.outcome ?? "unfinished: \(entry.state)")", "",
         ]
         let lines = run.timeline.filter { !isBrief || $0.weight != Timeline.Weight.detail.rawValue }
-            .map { isAbsolute ? $0.line.textWithTimestamp : $0.line.text(since: Instant(milliseconds: entry.createdAt)) }
+            .map {
+                isAbsolute ? $0.line.textWithTimestamp : $0.line.text(since: Instant(milliseconds: entry.createdAt))
+            }
         Terminal.output((head.compactMap { $0 } + lines).joined(separator: "\n").printableLines)
     }
 
@@ -68,7 +78,9 @@ extension RemoteClient {
         for step in plan.steps {
             let indent = String(repeating: "    ", count: step.depth)
             let region = ["on_failure", "finally"].contains(step.region) ? "\(step.region): " : ""
-            lines += ["\(indent)\(region)\(step.heading)"] + step.lines.map { "\(indent)    " + $0.replacing("\n", with: "\n\(indent)            | ") }
+            lines +=
+                ["\(indent)\(region)\(step.heading)"]
+                + step.lines.map { "\(indent)    " + $0.replacing("\n", with: "\n\(indent)            | ") }
         }
         lines += ["", "best time: \(Milliseconds(plan.bestMilliseconds)), if nothing goes wrong"]
         lines += ["worst time: \(plan.worstMilliseconds.map { Milliseconds($0).description } ?? "no limit")"]
@@ -107,7 +119,10 @@ extension RemoteClient {
         let gates = (try await self.get(["runs", id]) as RunDetail).gates
         guard let gate = gates.first(where: { $0.step == step || step == nil && gates.count == 1 }) else {
             let names = gates.map { "'\($0.step)'" }.joined(separator: ", ")
-            Terminal.printMessage(gates.isEmpty ? "run \(id) is not waiting for approval" : "name one of the open gates: \(names)".printable)
+            Terminal.printMessage(
+                gates.isEmpty
+                    ? "run \(id) is not waiting for approval" : "name one of the open gates: \(names)".printable
+            )
             throw ExitCode.negativeResult
         }
         return gate
@@ -116,7 +131,11 @@ extension RemoteClient {
 
 extension TimelineLine {
     fileprivate var line: Timeline.Line {
-        Timeline.Line(at: Instant(milliseconds: self.at), weight: Timeline.Weight(rawValue: self.weight) ?? .main, text: self.text)
+        Timeline.Line(
+            at: Instant(milliseconds: self.at),
+            weight: Timeline.Weight(rawValue: self.weight) ?? .main,
+            text: self.text
+        )
     }
 }
 

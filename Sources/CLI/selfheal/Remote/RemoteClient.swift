@@ -10,7 +10,12 @@ import WebAPI
 
 /// The options of commands that can act on a daemon on another machine.
 struct ServerOption: ParsableArguments {
-    @Option(help: ArgumentHelp("Use the daemon at this address, with the token in SELFHEAL_TOKEN. Overrides SELFHEAL_SERVER.", valueName: "url"))
+    @Option(
+        help: ArgumentHelp(
+            "Use the daemon at this address, with the token in SELFHEAL_TOKEN. Overrides SELFHEAL_SERVER.",
+            valueName: "url"
+        )
+    )
     var server: String?
 
     @Option(help: ArgumentHelp("With --server, read the token from this file.", valueName: "file"))
@@ -38,9 +43,15 @@ struct ServerOption: ParsableArguments {
             token = String(decoding: bytes, as: UTF8.self)
         }
         guard let word = token?.split(whereSeparator: \.isWhitespace).first else {
-            throw ValidationError("set SELFHEAL_TOKEN or give --token-file; 'selfheal token create' on the daemon's machine makes a token")
+            throw ValidationError(
+                "set SELFHEAL_TOKEN or give --token-file; 'selfheal token create' on the daemon's machine makes a token"
+            )
         }
-        return RemoteClient(address: address.hasSuffix("/") ? String(address.dropLast()) : address, token: Secret(String(word)), authorities: self.caFile)
+        return RemoteClient(
+            address: address.hasSuffix("/") ? String(address.dropLast()) : address,
+            token: Secret(String(word)),
+            authorities: self.caFile
+        )
     }
 }
 
@@ -74,12 +85,23 @@ struct RemoteClient {
         Terminal.output((try await self.post(path, body) as Confirmation).message.printableLines)
     }
 
-    private func send<Result: Decodable>(_ method: String, _ path: [String], _ query: String, body: [UInt8]?) async throws -> Result {
+    private func send<Result: Decodable>(
+        _ method: String,
+        _ path: [String],
+        _ query: String,
+        body: [UInt8]?
+    ) async throws -> Result {
         let request = HTTPRequest(
             method: method,
             url: "\(self.address)\(WebAPI.prefix)/\(path.map(Self.escaped).joined(separator: "/"))\(query)",
-            headers: [HTTPHeader("Authorization", "Bearer \(self.token.reveal())"), HTTPHeader("Content-Type", "application/json")],
-            body: body, timeout: Self.timeout, responseLimit: Self.responseLimit, trustedAuthorities: self.authorities
+            headers: [
+                HTTPHeader("Authorization", "Bearer \(self.token.reveal())"),
+                HTTPHeader("Content-Type", "application/json"),
+            ],
+            body: body,
+            timeout: Self.timeout,
+            responseLimit: Self.responseLimit,
+            trustedAuthorities: self.authorities
         )
         let response: HTTPResponse
         do throws(TransferError) {
@@ -94,11 +116,14 @@ struct RemoteClient {
             return result
         }
         guard let problem: Problem = try? JSONDecoding.decode(from: json) else {
-            Terminal.printMessage("\(self.address) answered with status \(response.status), but not as a Selfheal daemon; check --server")
+            Terminal.printMessage(
+                "\(self.address) answered with status \(response.status), but not as a Selfheal daemon; check --server"
+            )
             throw ExitCode.weFailed
         }
         Terminal.printMessage(problem.detail.printableLines)
-        throw problem.status == 400 ? ExitCode.askedWrongly : problem.status < 500 ? ExitCode.negativeResult : ExitCode.weFailed
+        throw problem.status == 400
+            ? ExitCode.askedWrongly : problem.status < 500 ? ExitCode.negativeResult : ExitCode.weFailed
     }
 
     private static func escaped(_ text: String) -> String {

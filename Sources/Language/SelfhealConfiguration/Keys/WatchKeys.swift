@@ -11,7 +11,11 @@ extension KeyTable {
 
     private static let otherWatchKeys: [Key] = [
         Key("runbooks", .oneOrList(.path), "The runbooks whose triggers the daemon evaluates: files, or builtin:NAME."),
-        Key("manual", .oneOrList(.path), "Further runbooks that operators may start through the daemon. Their triggers are ignored."),
+        Key(
+            "manual",
+            .oneOrList(.path),
+            "Further runbooks that operators may start through the daemon. Their triggers are ignored."
+        ),
         Key("load", .table(.load), "A limit on the cluster's load, above which triggers wait."),
         Key(
             "maintenance",

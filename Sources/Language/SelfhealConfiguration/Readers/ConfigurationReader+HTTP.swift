@@ -43,7 +43,14 @@ extension ConfigurationReader {
 
     private func publicURL(_ text: Spanned<String>) -> String? {
         guard let url = WebURL(text.value), url.target == "/", !url.hasUserInfo else {
-            self.sink.report(.unknownWord(text.value, for: "url", at: text.span, known: ["https://HOST", "https://HOST:PORT", "http://HOST:PORT"]))
+            self.sink.report(
+                .unknownWord(
+                    text.value,
+                    for: "url",
+                    at: text.span,
+                    known: ["https://HOST", "https://HOST:PORT", "http://HOST:PORT"]
+                )
+            )
             return nil
         }
         return text.value.hasSuffix("/") ? String(text.value.dropLast()) : text.value

@@ -15,7 +15,18 @@ package struct RunEntry: Hashable, Sendable, Codable {
     /// The number of journal records, which grows with every event.
     package var records: Int64
 
-    package init(run: String, runbook: String, title: String, state: String, outcome: String? = nil, requestedBy: String, createdAt: Int64, updatedAt: Int64, clusters: [String], records: Int64) {
+    package init(
+        run: String,
+        runbook: String,
+        title: String,
+        state: String,
+        outcome: String? = nil,
+        requestedBy: String,
+        createdAt: Int64,
+        updatedAt: Int64,
+        clusters: [String],
+        records: Int64
+    ) {
         self.run = run
         self.runbook = runbook
         self.title = title
@@ -52,7 +63,13 @@ package struct RunQuery: Hashable, Sendable, Codable {
     package var before: String?
     package var limit: Int?
 
-    package init(runbook: String? = nil, state: String? = nil, cluster: String? = nil, before: String? = nil, limit: Int? = nil) {
+    package init(
+        runbook: String? = nil,
+        state: String? = nil,
+        cluster: String? = nil,
+        before: String? = nil,
+        limit: Int? = nil
+    ) {
         self.runbook = runbook
         self.state = state
         self.cluster = cluster
@@ -106,7 +123,20 @@ package struct RunDetail: Hashable, Sendable, Codable {
     /// The point at which the journal contradicts the plan.
     package var problem: String?
 
-    package init(summary: RunEntry, cause: String? = nil, reason: String? = nil, parameters: [String: String], steps: [String: String], gates: [GateDetail], doubts: [DoubtDetail], commands: [CommandDetail], omittedCommands: Int, timeline: [TimelineLine], timelineLength: Int, problem: String? = nil) {
+    package init(
+        summary: RunEntry,
+        cause: String? = nil,
+        reason: String? = nil,
+        parameters: [String: String],
+        steps: [String: String],
+        gates: [GateDetail],
+        doubts: [DoubtDetail],
+        commands: [CommandDetail],
+        omittedCommands: Int,
+        timeline: [TimelineLine],
+        timelineLength: Int,
+        problem: String? = nil
+    ) {
         self.summary = summary
         self.cause = cause
         self.reason = reason
@@ -172,7 +202,15 @@ package struct CommandDetail: Hashable, Sendable, Codable {
     package var stdout: String
     package var stderr: String
 
-    package init(step: String, target: String? = nil, command: String, state: String, result: String? = nil, stdout: String, stderr: String) {
+    package init(
+        step: String,
+        target: String? = nil,
+        command: String,
+        state: String,
+        result: String? = nil,
+        stdout: String,
+        stderr: String
+    ) {
         self.step = step
         self.target = target
         self.command = command
@@ -230,7 +268,20 @@ package struct GateDetail: Hashable, Sendable, Codable {
     /// The reason that the caller cannot approve.
     package var obstacle: String?
 
-    package init(step: String, title: String, message: String, digest: String, approvers: [String], needed: Int, approvedBy: [String], deadline: Int64, inputs: [ValueField], steps: [StepOutline], worstMilliseconds: Int64? = nil, obstacle: String? = nil) {
+    package init(
+        step: String,
+        title: String,
+        message: String,
+        digest: String,
+        approvers: [String],
+        needed: Int,
+        approvedBy: [String],
+        deadline: Int64,
+        inputs: [ValueField],
+        steps: [StepOutline],
+        worstMilliseconds: Int64? = nil,
+        obstacle: String? = nil
+    ) {
         self.step = step
         self.title = title
         self.message = message

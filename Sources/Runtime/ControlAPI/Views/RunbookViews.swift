@@ -67,7 +67,15 @@ package struct ValueField: Hashable, Sendable, Codable {
     /// The value of the earlier approvals, which later ones must repeat.
     package var agreed: String?
 
-    package init(name: String, type: String, values: [String], expectation: String, defaultText: String? = nil, description: String? = nil, agreed: String? = nil) {
+    package init(
+        name: String,
+        type: String,
+        values: [String],
+        expectation: String,
+        defaultText: String? = nil,
+        description: String? = nil,
+        agreed: String? = nil
+    ) {
         self.name = name
         self.type = type
         self.values = values
@@ -97,7 +105,13 @@ package struct PlanOutline: Hashable, Sendable, Codable {
     package var worstMilliseconds: Int64?
     package var steps: [StepOutline]
 
-    package init(runbook: String, digest: String, bestMilliseconds: Int64, worstMilliseconds: Int64? = nil, steps: [StepOutline]) {
+    package init(
+        runbook: String,
+        digest: String,
+        bestMilliseconds: Int64,
+        worstMilliseconds: Int64? = nil,
+        steps: [StepOutline]
+    ) {
         self.runbook = runbook
         self.digest = digest
         self.bestMilliseconds = bestMilliseconds
@@ -129,7 +143,17 @@ package struct StepOutline: Hashable, Sendable, Codable {
     /// The targets, commands and routes, as `selfheal plan` prints them.
     package var lines: [String]
 
-    package init(step: String, verb: String, title: String? = nil, effect: String? = nil, irreversible: Bool, region: String, depth: Int, heading: String, lines: [String]) {
+    package init(
+        step: String,
+        verb: String,
+        title: String? = nil,
+        effect: String? = nil,
+        irreversible: Bool,
+        region: String,
+        depth: Int,
+        heading: String,
+        lines: [String]
+    ) {
         self.step = step
         self.verb = verb
         self.title = title

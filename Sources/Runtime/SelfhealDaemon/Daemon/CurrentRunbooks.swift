@@ -22,7 +22,9 @@ final class CurrentRunbooks: Sendable {
         init(_ all: [Daemon.Runbook], _ configuration: SelfhealConfiguration, _ scope: MonitorScope) {
             let (inventory, settings) = (configuration.inventory, configuration.watch)
             let runbooks = all.filter { $0.scope == scope && !$0.isManual }
-            self.loaded = all.map { LoadedRunbook(plan: $0.plan, source: $0.source, scope: $0.isManual ? nil : $0.scope) }
+            self.loaded = all.map {
+                LoadedRunbook(plan: $0.plan, source: $0.source, scope: $0.isManual ? nil : $0.scope)
+            }
             self.homes = [scope.home]
             self.watched = runbooks.map { runbook in
                 var watched = WatchedRunbook(

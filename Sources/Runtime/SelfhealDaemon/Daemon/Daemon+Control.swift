@@ -38,7 +38,10 @@ extension Daemon {
                     inbox.yield(.event(event))
                 },
                 settled: { inbox.yield(.event(.runSettled($0, at: clock.now))) },
-                watches: { [current = self.current] plan in (current.watched.map(\.plan) + current.loaded.filter { $0.scope == nil }.map(\.plan)).contains { $0.digest == plan.digest }
+                watches: { [current = self.current] plan in
+                    (current.watched.map(\.plan) + current.loaded.filter { $0.scope == nil }.map(\.plan)).contains {
+                        $0.digest == plan.digest
+                    }
                 },
                 nextRun: self.dependencies.nextRun,
                 execute: { run in

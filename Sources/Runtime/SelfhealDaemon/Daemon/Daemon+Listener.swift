@@ -40,7 +40,13 @@ extension Daemon {
         // Event streams stay open, and must not take the places of alerts and probes.
         limits.connections += Engine.eventStreamLimit
         hooks.format = { WebAPI.owns($0) ? WebAPI.problem(from: $1) : $1 }
-        return try await HTTPServer.start(address: address, port: port, limits: limits, hooks: hooks, routes: httpRoutes.table) {
+        return try await HTTPServer.start(
+            address: address,
+            port: port,
+            limits: limits,
+            hooks: hooks,
+            routes: httpRoutes.table
+        ) {
             httpRoutes.notFound($0)
         }
     }

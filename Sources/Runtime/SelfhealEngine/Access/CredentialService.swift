@@ -34,18 +34,30 @@ struct CredentialService: Sendable {
         guard case .unixUser = principal.authentication else {
             throw ControlFailure(.forbidden, "credentials can be managed only on the daemon's machine")
         }
-        let isOwn: @Sendable (Credential) -> Bool = { principal.isPrivileged || principal.isListed && $0.person == principal.name }
+        let isOwn: @Sendable (Credential) -> Bool = {
+            principal.isPrivileged || principal.isListed && $0.person == principal.name
+        }
         switch request {
         case .createToken(let person, let label, let lifetime):
             guard lifetime > .zero, lifetime <= Self.maxTokenLifetime, label.utf8.count <= Self.labelLimit else {
-                throw ControlFailure(.invalid, "a token lasts at most 366d, and its label has at most \(Self.labelLimit) bytes")
+                throw ControlFailure(
+                    .invalid,
+                    "a token lasts at most 366d, and its label has at most \(Self.labelLimit) bytes"
+                )
             }
             let holder = try Self.holder(person, askedBy: principal, in: configuration)
             let (secret, token) = try await self.issue(.token, to: holder, label: label.printable, for: lifetime)
-            return .credential(secret, note: "created token \(token.id) for \(holder.name), valid for \(lifetime); it is shown only once\(Self.caveat(holder))")
+            return .credential(
+                secret,
+                note:
+                    "created token \(token.id) for \(holder.name), valid for \(lifetime); it is shown only once\(Self.caveat(holder))"
+            )
         case .loginLink(let person):
             guard let http = configuration.http else {
-                throw ControlFailure(.invalid, "the daemon has no HTTP server; add 'http: { listen: \"127.0.0.1:9480\" }' and restart it")
+                throw ControlFailure(
+                    .invalid,
+                    "the daemon has no HTTP server; add 'http: { listen: \"127.0.0.1:9480\" }' and restart it"
+                )
             }
             let holder = try Self.holder(person, askedBy: principal, in: configuration)
             let code = try await self.issue(.link, to: holder, for: Self.linkLifetime).secret
@@ -55,16 +67,27 @@ struct CredentialService: Sendable {
             )
         case .listTokens:
             let now = self.now
-            let tokens = try await self.stored.elements().filter { $0.kind == .token && $0.expiresAt > now && isOwn($0) }
+            let tokens = try await self.stored.elements().filter {
+                $0.kind == .token && $0.expiresAt > now && isOwn($0)
+            }
             return .tokens(
                 tokens.map {
-                    TokenEntry(id: $0.id, person: $0.person.text, label: $0.label, createdAt: $0.createdAt.milliseconds, expiresAt: $0.expiresAt.milliseconds)
+                    TokenEntry(
+                        id: $0.id,
+                        person: $0.person.text,
+                        label: $0.label,
+                        createdAt: $0.createdAt.milliseconds,
+                        expiresAt: $0.expiresAt.milliseconds
+                    )
                 }
             )
         case .revokeToken(let id):
             try await self.stored.change { all in
                 guard let index = all.firstIndex(where: { $0.id == id && isOwn($0) }) else {
-                    throw ControlFailure(.notFound, "there is no token '\(id.printable)'; 'selfheal token list' shows their ids")
+                    throw ControlFailure(
+                        .notFound,
+                        "there is no token '\(id.printable)'; 'selfheal token list' shows their ids"
+                    )
                 }
                 all.remove(at: index)
             }
@@ -87,7 +110,10 @@ struct CredentialService: Sendable {
             return (principal.name, principal.isListed)
         }
         guard principal.isPrivileged else {
-            throw ControlFailure(.forbidden, "only the daemon's user and root can create credentials for another person")
+            throw ControlFailure(
+                .forbidden,
+                "only the daemon's user and root can create credentials for another person"
+            )
         }
         guard configuration.people.contains(where: { $0.name.text == name }) else {
             throw ControlFailure(.notFound, "'\(name.printable)' is not listed under 'people:' in the configuration")
@@ -107,15 +133,25 @@ struct CredentialService: Sendable {
     ) async throws -> (secret: Secret<String>, credential: Credential) {
         let (secret, now) = (Credential.newSecret(), self.now)
         let credential = Credential(
-            kind: kind, digest: Credential.digest(of: secret), person: holder.name, isListed: holder.isListed, label: label,
-            createdAt: now, expiresAt: now + lifetime
+            kind: kind,
+            digest: Credential.digest(of: secret),
+            person: holder.name,
+            isListed: holder.isListed,
+            label: label,
+            createdAt: now,
+            expiresAt: now + lifetime
         )
         try await self.stored.change { all in
             all.removeAll { $0.expiresAt <= now }
-            if all.count(where: { $0.kind == kind }) >= Self.limit, let oldest = all.firstIndex(where: { $0.kind == kind }) {
+            if all.count(where: { $0.kind == kind }) >= Self.limit,
+                let oldest = all.firstIndex(where: { $0.kind == kind })
+            {
                 // A full list must not keep an approver from signing in.
                 guard kind != .token else {
-                    throw ControlFailure(.conflict, "there are \(Self.limit) tokens, which is the limit; revoke one first")
+                    throw ControlFailure(
+                        .conflict,
+                        "there are \(Self.limit) tokens, which is the limit; revoke one first"
+                    )
                 }
                 all.remove(at: oldest)
             }
@@ -133,12 +169,17 @@ struct CredentialService: Sendable {
         in configuration: SelfhealConfiguration
     ) async throws -> Principal? {
         let (digest, now) = (Credential.digest(of: secret), self.now)
-        guard let found = try await self.stored.elements().first(where: { $0.digest == digest && $0.kind == kind && $0.expiresAt > now }) else {
+        guard
+            let found = try await self.stored.elements().first(where: {
+                $0.digest == digest && $0.kind == kind && $0.expiresAt > now
+            })
+        else {
             return nil
         }
         let authentication: Principal.Authentication = kind == .token ? .token(id: found.id) : .session(id: found.id)
         return found.isListed
-            ? configuration.principal(remote: found.person, by: authentication) : .reader(found.person, by: authentication)
+            ? configuration.principal(remote: found.person, by: authentication)
+            : .reader(found.person, by: authentication)
     }
 
     func startSession(withLink code: Secret<String>) async throws -> Session? {

@@ -31,7 +31,12 @@ extension SelfhealConfiguration {
     package func principal(remote name: PersonName, by authentication: Principal.Authentication) -> Principal? {
         self.people.first { $0.name == name }.map { person in
             Principal(
-                name: name, roles: person.roles, authentication: authentication, isListed: true, isEngineUser: false, isPrivileged: false,
+                name: name,
+                roles: person.roles,
+                authentication: authentication,
+                isListed: true,
+                isEngineUser: false,
+                isPrivileged: false,
                 permissions: self.permissions(of: person.roles) ?? [Permission(.read), Permission(.approve)]
             )
         }
@@ -51,7 +56,15 @@ extension SelfhealConfiguration {
 extension Principal {
     /// Returns a remote caller who is not listed, and may only read.
     static func reader(_ name: PersonName, by authentication: Authentication) -> Principal {
-        Principal(name: name, roles: [], authentication: authentication, isListed: false, isEngineUser: false, isPrivileged: false, permissions: [Permission(.read)])
+        Principal(
+            name: name,
+            roles: [],
+            authentication: authentication,
+            isListed: false,
+            isEngineUser: false,
+            isPrivileged: false,
+            permissions: [Permission(.read)]
+        )
     }
 
     /// Refuses a caller who is not listed under `people:`.

@@ -60,8 +60,13 @@ extension Engine: ControlAPI {
         }
     }
 
-    package func perform(_ request: CredentialRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
-        try await ControlFailure.describing { try await self.credentials.perform(request, as: principal, in: self.configuration) }
+    package func perform(
+        _ request: CredentialRequest,
+        as principal: Principal
+    ) async throws(ControlFailure) -> ControlResult {
+        try await ControlFailure.describing {
+            try await self.credentials.perform(request, as: principal, in: self.configuration)
+        }
     }
 
     /// Asks the monitors that concern a cluster, or all of them; with several clusters, each line names its own.

@@ -39,7 +39,13 @@ extension Engine {
                     "the engine of this store is not a daemon and does not accept other runs"
                 )
             }
-            let binding = try await self.bind(order, named: id ?? watch.nextRun(), for: principal, in: configuration, watch)
+            let binding = try await self.bind(
+                order,
+                named: id ?? watch.nextRun(),
+                for: principal,
+                in: configuration,
+                watch
+            )
             let run = ManualRun(
                 binding: binding,
                 source: order.source,
@@ -77,7 +83,8 @@ extension Engine {
                 .forbidden,
                 "'\(order.plan.runbook)' is not watched or differs from the watched version, so only the "
                     + "engine's user may start it",
-                help: "the watched runbooks are listed under 'watch: { runbooks: […], manual: […] }' in the configuration"
+                help:
+                    "the watched runbooks are listed under 'watch: { runbooks: […], manual: […] }' in the configuration"
             )
         }
         if let mismatch = order.mismatch {

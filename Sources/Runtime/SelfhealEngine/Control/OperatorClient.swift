@@ -50,7 +50,11 @@ package struct OperatorClient: Sendable {
             return .refused(ControlFailure.noDaemon.text)
         }
         return try await self.askStore { store in
-            try await FreezeStore(store: store).perform(request, as: self.configuration.localPrincipal, in: self.configuration)
+            try await FreezeStore(store: store).perform(
+                request,
+                as: self.configuration.localPrincipal,
+                in: self.configuration
+            )
         }
     }
 
@@ -60,11 +64,16 @@ package struct OperatorClient: Sendable {
             return answer
         }
         return try await self.askStore { store in
-            try await CredentialService(store: store).perform(request, as: self.configuration.localPrincipal, in: self.configuration)
+            try await CredentialService(store: store).perform(
+                request,
+                as: self.configuration.localPrincipal,
+                in: self.configuration
+            )
         }
     }
 
-    private func askStore(_ body: (any Store) async throws -> ControlResult) async throws(EngineError) -> OperatorAnswer {
+    private func askStore(_ body: (any Store) async throws -> ControlResult) async throws(EngineError) -> OperatorAnswer
+    {
         do {
             let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
             let answer = try await OperatorAnswer { try await body(store) }

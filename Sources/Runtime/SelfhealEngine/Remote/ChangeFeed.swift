@@ -35,7 +35,10 @@ actor ChangeFeed {
     ) async throws -> AsyncStream<Change> {
         let first = self.isPolling ? nil : try await read([])
         guard self.clients.count < Engine.eventStreamLimit else {
-            throw ControlFailure(.unavailable, "\(Engine.eventStreamLimit) event streams are open, which is the limit; try again later")
+            throw ControlFailure(
+                .unavailable,
+                "\(Engine.eventStreamLimit) event streams are open, which is the limit; try again later"
+            )
         }
         let (stream, continuation) = AsyncStream<Change>.makeStream(bufferingPolicy: .bufferingOldest(Self.backlog))
         let number = self.nextClient

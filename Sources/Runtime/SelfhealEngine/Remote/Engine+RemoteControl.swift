@@ -17,11 +17,15 @@ extension Engine: RemoteControl {
     private static let followedRuns = 100
 
     package func principal(ofToken token: Secret<String>) async throws(ControlFailure) -> Principal? {
-        try await ControlFailure.describing { try await self.credentials.principal(of: token, .token, in: self.configuration) }
+        try await ControlFailure.describing {
+            try await self.credentials.principal(of: token, .token, in: self.configuration)
+        }
     }
 
     package func principal(ofSession session: Secret<String>) async throws(ControlFailure) -> Principal? {
-        try await ControlFailure.describing { try await self.credentials.principal(of: session, .session, in: self.configuration) }
+        try await ControlFailure.describing {
+            try await self.credentials.principal(of: session, .session, in: self.configuration)
+        }
     }
 
     package func startSession(withLink code: Secret<String>) async throws(ControlFailure) -> Session? {
@@ -38,7 +42,11 @@ extension Engine: RemoteControl {
         return self.configuration.clusters.flatMap { cluster in
             cluster.nodes.map { node in
                 NodeStatus(
-                    name: node.name.text, cluster: cluster.clusterName, datacenter: node.datacenter, host: node.host, roles: node.roles,
+                    name: node.name.text,
+                    cluster: cluster.clusterName,
+                    datacenter: node.datacenter,
+                    host: node.host,
+                    roles: node.roles,
                     health: node.monitor == nil ? "unmonitored" : (health[node.name.text] ?? .unknown).rawValue
                 )
             }
@@ -70,6 +78,10 @@ extension Engine: RemoteControl {
         for summary in summaries {
             runs.append(try await self.entry(of: summary))
         }
-        return ChangeFeed.Snapshot(runs: runs, health: self.monitor(.main)?.health() ?? [:], freezes: try await self.freezes.current())
+        return ChangeFeed.Snapshot(
+            runs: runs,
+            health: self.monitor(.main)?.health() ?? [:],
+            freezes: try await self.freezes.current()
+        )
     }
 }

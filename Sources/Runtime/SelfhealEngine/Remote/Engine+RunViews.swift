@@ -27,13 +27,18 @@ extension Engine {
         let readable = principal.permissions.filter { $0.allows(.read, on: nil) }.map(\.resource)
         let runbooks = query.runbook.map { [$0] } ?? (readable.contains(Permission.everything) ? nil : readable)
         return try await ControlFailure.describing {
-            let found = try await self.store.runs(.page(before: query.before, runbooks: runbooks, state: query.state, limit: limit + 1))
+            let found = try await self.store.runs(
+                .page(before: query.before, runbooks: runbooks, state: query.state, limit: limit + 1)
+            )
             var runs: [RunEntry] = []
             for summary in found.prefix(limit) {
                 runs.append(try await self.entry(of: summary))
             }
             // The cluster is not a column, so a page that is filtered by it can be short.
-            return RunPage(runs: runs.filter { cluster.map($0.clusters.contains) ?? true }, next: found.count > limit ? runs.last?.run : nil)
+            return RunPage(
+                runs: runs.filter { cluster.map($0.clusters.contains) ?? true },
+                next: found.count > limit ? runs.last?.run : nil
+            )
         }
     }
 
@@ -43,7 +48,9 @@ extension Engine {
             let summary = try await self.store.findRun(id)
             try principal.require(.read, on: summary.runbook)
             let run = RunID(summary.id)
-            let view = RunView(RunReport(binding: try await self.store.binding(of: run), events: try await self.store.events(of: run)))
+            let view = RunView(
+                RunReport(binding: try await self.store.binding(of: run), events: try await self.store.events(of: run))
+            )
             var detail = view.detail(of: try await self.entry(of: summary), from: line)
             detail.cause = try await self.store.value(for: StateKeys.cause(ofRun: summary.id))
             detail.gates = view.gates(for: principal, in: self.configuration)
@@ -53,10 +60,19 @@ extension Engine {
 
     func entry(of summary: RunSummary) async throws -> RunEntry {
         let configuration = self.configuration
-        let clusters = configuration.hasSeveralClusters ? try await self.store.clusters(ofRun: summary.id) : RunClusters()
+        let clusters =
+            configuration.hasSeveralClusters ? try await self.store.clusters(ofRun: summary.id) : RunClusters()
         return RunEntry(
-            run: summary.id, runbook: summary.runbook, title: summary.title, state: summary.state, outcome: summary.outcome, requestedBy: summary.requestedBy,
-            createdAt: summary.createdAt, updatedAt: summary.updatedAt, clusters: clusters.names(in: configuration), records: summary.recordCount
+            run: summary.id,
+            runbook: summary.runbook,
+            title: summary.title,
+            state: summary.state,
+            outcome: summary.outcome,
+            requestedBy: summary.requestedBy,
+            createdAt: summary.createdAt,
+            updatedAt: summary.updatedAt,
+            clusters: clusters.names(in: configuration),
+            records: summary.recordCount
         )
     }
 }

@@ -30,25 +30,53 @@ extension Engine {
         try principal.require(.read, on: name)
         let copies = try self.copies(of: name)
         let plan = copies[0].plan
-        return RunbookDetail(summary: self.entry(of: copies, for: principal), digest: plan.digest, source: copies[0].source, parameters: plan.parameters.map(ValueField.init))
+        return RunbookDetail(
+            summary: self.entry(of: copies, for: principal),
+            digest: plan.digest,
+            source: copies[0].source,
+            parameters: plan.parameters.map(ValueField.init)
+        )
     }
 
-    package func plan(_ runbook: String, _ options: RunOptions, as principal: Principal) async throws(ControlFailure) -> PlanOutline {
+    package func plan(
+        _ runbook: String,
+        _ options: RunOptions,
+        as principal: Principal
+    ) async throws(ControlFailure) -> PlanOutline {
         try principal.require(.read, on: runbook)
         let order = try self.order(runbook, options)
         let inventory = try self.configuration.cluster(named: order.cluster).inventory(for: order.plan)
-        let preview = PlanPreview(of: RunBinding(run: "plan", plan: order.plan, parameters: order.parameters, inventory: inventory, requestedBy: principal.name))
+        let preview = PlanPreview(
+            of: RunBinding(
+                run: "plan",
+                plan: order.plan,
+                parameters: order.parameters,
+                inventory: inventory,
+                requestedBy: principal.name
+            )
+        )
         return PlanOutline(
-            runbook: runbook, digest: order.plan.digest, bestMilliseconds: preview.shortest.count, worstMilliseconds: preview.worstMilliseconds,
+            runbook: runbook,
+            digest: order.plan.digest,
+            bestMilliseconds: preview.shortest.count,
+            worstMilliseconds: preview.worstMilliseconds,
             steps: preview.steps.map { StepOutline($0, in: order.plan) }
         )
     }
 
-    package func start(_ runbook: String, _ options: RunOptions, idempotencyKey: String?, as principal: Principal) async throws(ControlFailure) -> RunEntry {
+    package func start(
+        _ runbook: String,
+        _ options: RunOptions,
+        idempotencyKey: String?,
+        as principal: Principal
+    ) async throws(ControlFailure) -> RunEntry {
         try principal.require(.start, on: runbook)
         let order = try self.order(runbook, options)
         if let secret = order.plan.parameters.first(where: { $0.kind == .secret }) {
-            throw ControlFailure(.invalid, "'\(runbook)' has the secret parameter '\(secret.name)', so it can be started only on the daemon's machine")
+            throw ControlFailure(
+                .invalid,
+                "'\(runbook)' has the secret parameter '\(secret.name)', so it can be started only on the daemon's machine"
+            )
         }
         guard (1...KeyedStarts.keyLimit).contains(idempotencyKey?.utf8.count ?? 1) else {
             throw ControlFailure(.invalid, "an idempotency key has 1 to \(KeyedStarts.keyLimit) bytes")
@@ -60,8 +88,10 @@ extension Engine {
             var run = fresh
             if let idempotencyKey {
                 let start = KeyedStart(
-                    key: ContentDigest(ofCanonical: [.string(principal.name.text), .string(idempotencyKey)]).description,
-                    request: ContentDigest(ofCanonical: [.string(runbook), try JSONEncoding.encode(options)]).description,
+                    key: ContentDigest(ofCanonical: [.string(principal.name.text), .string(idempotencyKey)])
+                        .description,
+                    request: ContentDigest(ofCanonical: [.string(runbook), try JSONEncoding.encode(options)])
+                        .description,
                     run: fresh,
                     at: self.clock.now
                 )
@@ -78,7 +108,8 @@ extension Engine {
     }
 
     /// Returns once the run is stored; it continues without the caller.
-    private func launch(_ order: ManualRunOrder, named id: RunID, as principal: Principal) async throws(ControlFailure) {
+    private func launch(_ order: ManualRunOrder, named id: RunID, as principal: Principal) async throws(ControlFailure)
+    {
         switch await self.start(order, named: id, as: principal).first(where: { _ in true }) {
         case .began: return
         case .refused(let failure) where failure.help == ControlFailure.anyway:
@@ -91,7 +122,10 @@ extension Engine {
     private func copies(of name: String) throws(ControlFailure) -> [LoadedRunbook] {
         let copies = self.loadedRunbooks.filter { $0.plan.runbook == name }
         guard !copies.isEmpty else {
-            throw ControlFailure(.notFound, "the daemon has no runbook '\(name.printable)'; add it to 'watch: { runbooks: […] }' or 'watch: { manual: […] }'")
+            throw ControlFailure(
+                .notFound,
+                "the daemon has no runbook '\(name.printable)'; add it to 'watch: { runbooks: […] }' or 'watch: { manual: […] }'"
+            )
         }
         return copies
     }
@@ -99,7 +133,10 @@ extension Engine {
     private func entry(of copies: [LoadedRunbook], for principal: Principal) -> RunbookEntry {
         let plan = copies[0].plan
         return RunbookEntry(
-            name: plan.runbook, title: plan.title, severity: plan.severity.rawValue, autonomy: copies[0].scope == nil ? "manual" : plan.autonomy.rawValue,
+            name: plan.runbook,
+            title: plan.title,
+            severity: plan.severity.rawValue,
+            autonomy: copies[0].scope == nil ? "manual" : plan.autonomy.rawValue,
             clusters: self.clusters(servedBy: copies),
             mayStart: principal.may(.start, on: plan.runbook) && !plan.parameters.contains { $0.kind == .secret }
         )
@@ -111,7 +148,9 @@ extension Engine {
             return all.prefix(1).map(\.clusterName)
         }
         return all.filter { cluster in
-            copies.contains { $0.scope.map { $0 == .cluster(cluster.home) } ?? (all.count == 1 || !cluster.nodes.isEmpty) }
+            copies.contains {
+                $0.scope.map { $0 == .cluster(cluster.home) } ?? (all.count == 1 || !cluster.nodes.isEmpty)
+            }
         }.map(\.clusterName)
     }
 
@@ -124,21 +163,35 @@ extension Engine {
         }
         let given = options.parameters ?? [:]
         if let unknown = given.keys.sorted().first(where: { key in !plan.parameters.contains { $0.name == key } }) {
-            let known = plan.parameters.isEmpty ? "it has none" : "available: \(plan.parameters.map(\.name).joined(separator: ", "))"
+            let known =
+                plan.parameters.isEmpty
+                ? "it has none" : "available: \(plan.parameters.map(\.name).joined(separator: ", "))"
             throw ControlFailure(.invalid, "'\(name)' has no parameter '\(unknown.printable)'; \(known)")
         }
         var values: [String: Fact] = [:]
         for parameter in plan.parameters where parameter.kind != .secret {
             let text = given[parameter.name]
             guard text.map({ $0.utf8.count <= Self.parameterLimit && $0.printable == $0 }) ?? true else {
-                throw ControlFailure(.invalid, "the parameter '\(parameter.name)' must be one line of at most \(Self.parameterLimit) bytes")
+                throw ControlFailure(
+                    .invalid,
+                    "the parameter '\(parameter.name)' must be one line of at most \(Self.parameterLimit) bytes"
+                )
             }
             guard let value = text.map({ ParameterText.fact($0, of: parameter.kind) }) ?? parameter.defaultValue else {
-                throw ControlFailure(.invalid, "the parameter '\(parameter.name)' \(text == nil ? "is required, and " : "")must be \(parameter.kind.example)")
+                throw ControlFailure(
+                    .invalid,
+                    "the parameter '\(parameter.name)' \(text == nil ? "is required, and " : "")must be \(parameter.kind.example)"
+                )
             }
             values[parameter.name] = value
         }
-        var order = ManualRunOrder(plan: plan, parameters: values, secrets: nil, source: copies[0].source, isAnyway: options.force ?? false)
+        var order = ManualRunOrder(
+            plan: plan,
+            parameters: values,
+            secrets: nil,
+            source: copies[0].source,
+            isAnyway: options.force ?? false
+        )
         order.cluster = options.cluster ?? clusters.first
         return order
     }

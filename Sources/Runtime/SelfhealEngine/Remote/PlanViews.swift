@@ -14,8 +14,14 @@ extension StepOutline {
     init(_ step: PlanPreview.Step, in plan: Plan) {
         let effect = step.state.action.acting?.effect
         self.init(
-            step: step.state.step.text, verb: step.state.action.verb, title: step.state.title, effect: effect?.rawValue,
-            irreversible: effect?.endangersData == true && step.state.undo == nil, region: plan[step.region].role.rawValue, depth: step.depth, heading: step.heading,
+            step: step.state.step.text,
+            verb: step.state.action.verb,
+            title: step.state.title,
+            effect: effect?.rawValue,
+            irreversible: effect?.endangersData == true && step.state.undo == nil,
+            region: plan[step.region].role.rawValue,
+            depth: step.depth,
+            heading: step.heading,
             lines: (step.details(room: Self.width) + step.routes(in: plan, room: Self.width)).map(\.printableLines)
         )
     }
@@ -39,13 +45,25 @@ extension ValueField {
             case .secret: ("secret", [])
             case .choice(let values): ("enum", values)
             }
-        self.init(name: parameter.name, type: type, values: values, expectation: parameter.kind.example, defaultText: parameter.defaultValue?.text, description: parameter.description)
+        self.init(
+            name: parameter.name,
+            type: type,
+            values: values,
+            expectation: parameter.kind.example,
+            defaultText: parameter.defaultValue?.text,
+            description: parameter.description
+        )
     }
 
     init(_ input: ApprovalInput, agreed: String?) {
         self.init(
-            name: input.name, type: input.type.kind.rawValue, values: input.type.values, expectation: input.type.expectation, defaultText: input.defaultText,
-            description: input.description, agreed: agreed
+            name: input.name,
+            type: input.type.kind.rawValue,
+            values: input.type.values,
+            expectation: input.type.expectation,
+            defaultText: input.defaultText,
+            description: input.description,
+            agreed: agreed
         )
     }
 }

@@ -41,7 +41,12 @@ struct RunView {
             commands: commands,
             omittedCommands: omitted,
             timeline: lines.indices.dropFirst(first).prefix(Self.lineLimit).map {
-                TimelineLine(number: $0, at: lines[$0].at.milliseconds, weight: lines[$0].weight.rawValue, text: lines[$0].text)
+                TimelineLine(
+                    number: $0,
+                    at: lines[$0].at.milliseconds,
+                    weight: lines[$0].weight.rawValue,
+                    text: lines[$0].text
+                )
             },
             timelineLength: lines.count,
             problem: self.report.problem
@@ -71,7 +76,8 @@ struct RunView {
                 actions[action.effect] = action
             }
         }
-        let shown = begun.suffix(Self.commandLimit).compactMap { id in actions[id].map { Self.command($0, reports[id]) } }
+        let shown = begun.suffix(Self.commandLimit).compactMap { id in actions[id].map { Self.command($0, reports[id]) }
+        }
         return (shown, begun.count - shown.count)
     }
 
@@ -85,8 +91,13 @@ struct RunView {
             case .inDoubt: "in_doubt"
             }
         return CommandDetail(
-            step: action.step.text, target: action.target?.text, command: action.command.line(with: action.setting), state: state, result: report.map(action.text),
-            stdout: String(report?.standardOutput.suffix(self.outputLimit) ?? ""), stderr: String(report?.standardError.suffix(self.outputLimit) ?? "")
+            step: action.step.text,
+            target: action.target?.text,
+            command: action.command.line(with: action.setting),
+            state: state,
+            result: report.map(action.text),
+            stdout: String(report?.standardOutput.suffix(self.outputLimit) ?? ""),
+            stderr: String(report?.standardError.suffix(self.outputLimit) ?? "")
         )
     }
 
@@ -102,9 +113,18 @@ struct RunView {
             open.void(configuration.ineligibleApprovers(of: open))
             let (gate, agreed) = (open.gate, open.agreed.texts)
             return GateDetail(
-                step: gate.step.text, title: gate.title, message: gate.message, digest: gate.digest, approvers: gate.from.map(\.text), needed: gate.needed,
-                approvedBy: open.grantedBy.map(\.text), deadline: gate.deadline.milliseconds, inputs: gate.inputs.map { ValueField($0, agreed: agreed[$0.name]) },
-                steps: self.steps(after: gate, in: preview), worstMilliseconds: preview.worstMilliseconds, obstacle: self.obstacle(for: principal, at: open)
+                step: gate.step.text,
+                title: gate.title,
+                message: gate.message,
+                digest: gate.digest,
+                approvers: gate.from.map(\.text),
+                needed: gate.needed,
+                approvedBy: open.grantedBy.map(\.text),
+                deadline: gate.deadline.milliseconds,
+                inputs: gate.inputs.map { ValueField($0, agreed: agreed[$0.name]) },
+                steps: self.steps(after: gate, in: preview),
+                worstMilliseconds: preview.worstMilliseconds,
+                obstacle: self.obstacle(for: principal, at: open)
             )
         }
     }
@@ -132,7 +152,13 @@ struct RunView {
         } catch {
             return error.text
         }
-        let vote = Vote(person: principal.name, roles: principal.roles, decision: .granted, digest: open.gate.digest, comment: "")
+        let vote = Vote(
+            person: principal.name,
+            roles: principal.roles,
+            decision: .granted,
+            digest: open.gate.digest,
+            comment: ""
+        )
         return open.refusal(of: vote).map { "\(principal.name) cannot approve: \($0.rawValue)" }
     }
 }

@@ -1,0 +1,130 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import Foundation
+import RunVocabulary
+import TestSupport
+import Testing
+
+/// A daemon with people of several roles and runbooks that need no host.
+final class Site: Sendable {
+    static let people = """
+        people:
+          - { name: ada, roles: [sre], unix_user: \(NSUserName()) }
+          - { name: lin, roles: [sre] }
+          - { name: max, roles: [sre] }
+          - { name: oli, roles: [starter] }
+          - { name: vic, roles: [viewer] }
+        """
+    static let permissions = """
+        security:
+          rbac:
+            permissions:
+              sre: ["read:*", "approve:*", "cancel:*", "settle:*", "freeze:*"]
+              starter: ["start:*", "read:*"]
+              viewer: ["read:greet"]
+        """
+    private static let runbooks = [
+        "greet.yaml": """
+        runbook: greet
+        parameters: { who: { type: string, default: world }, times: { type: int, default: 1 } }
+        steps: [{ id: say, run: { local: true, command: [echo, "hello ${{ parameters.who }}"], effect: changes } }]
+        """,
+        "clean.yaml": """
+        runbook: clean
+        title: Clean the cache
+        steps:
+          - id: ask
+            approve:
+              message: Clean the cache?
+              from: [role:sre]
+              needed: 2
+              timeout: 30m
+              on_timeout: refused
+              inputs: { depth: { type: enum, values: [light, deep], default: light } }
+          - id: wipe
+            run: { local: true, command: [echo, cleaning, "${{ steps.ask.inputs.depth }}"], effect: wipes }
+        """,
+    ]
+
+    let project: Project
+    private let listener: ClosedPort
+    private let transfer = CurlTransfer()
+
+    var port: Int { Int(self.listener.port) }
+    var address: String { "http://127.0.0.1:\(self.port)" }
+
+    init(_ sections: String = "\(people)\n\(permissions)", files: [String: String] = [:]) throws {
+        self.listener = try ClosedPort()
+        self.project = try Project(Self.runbooks.merging(files) { $1 })
+        try self.configure(sections)
+    }
+
+    func configure(_ sections: String) throws {
+        let text = """
+            cluster: { name: shop, nodes: [{ name: web1, host: 127.0.0.1, roles: [web] }] }
+            http: { listen: "127.0.0.1:\(self.port)" }
+            watch: { manual: [greet.yaml, clean.yaml] }
+            \(sections)
+
+            """
+        _ = try Selfheal.write(text, "selfheal.yaml", in: self.project.directory)
+    }
+
+    /// Starts the daemon, which the caller must stop.
+    func serve() async throws -> Running {
+        let daemon = try Running(self.project.arguments(["serve"]))
+        try await daemon.writes("listening on")
+        return daemon
+    }
+
+    func token(for person: String) async throws -> String {
+        let created = try await self.project.run("token", "create", "--for", person)
+        try #require(created.status == 0, "\(created)")
+        return created.output.trimmingCharacters(in: .newlines)
+    }
+
+    /// Calls the API; a request with a body is a POST.
+    func call(
+        _ path: String,
+        _ body: JSON? = nil,
+        method: String? = nil,
+        as token: String?,
+        headers: [HTTPHeader] = []
+    ) async throws -> (status: Int, json: JSON, type: String) {
+        let request = HTTPRequest(
+            method: method ?? (body == nil ? "GET" : "POST"),
+            url: "\(self.address)/api/v1\(path)",
+            headers: headers + (token.map { [HTTPHeader("Authorization", "Bearer \($0)")] } ?? []),
+            body: body?.bytes,
+            timeout: .seconds(120)
+        )
+        let response = try await self.transfer.perform(request)
+        let type = response.headers.first { $0.name.lowercased() == "content-type" }?.value ?? ""
+        return (response.status, (try? JSON(parsing: response.body)) ?? .null, type)
+    }
+
+    /// Starts following the event stream, and returns once it is open.
+    func events(as token: String) async throws -> Running {
+        let words = ["--silent", "--no-buffer", "--header", "Authorization: Bearer \(token)", "\(self.address)/api/v1/events"]
+        let stream = try Running(words, program: "/usr/bin/curl")
+        try await stream.writes("retry:")
+        return stream
+    }
+
+    /// Starts `clean`, and returns its id and digest once it waits for approval.
+    func runAtGate() async throws -> (run: String, digest: String) {
+        let starter = try await self.token(for: "oli")
+        let events = try await self.events(as: starter)
+        defer { events.signal(SIGKILL) }
+        let run = try #require(try await self.call("/runbooks/clean/start", [:], as: starter).json["run"]?.stringValue)
+        try await events.writes("waiting_for_approval")
+        return (run, try #require(try await self.call("/runs/\(run)", as: starter).json["gates"]?[0]?["digest"]?.stringValue))
+    }
+
+    /// Runs a command as a remote user, without a configuration.
+    func remote(_ words: String..., as token: String) async throws -> Selfheal.Outcome {
+        try await Selfheal.run(words + ["--server", self.address], environment: ["SELFHEAL_TOKEN": token])
+    }
+}
