@@ -378,7 +378,7 @@ steps:
         Backups: ${{ steps.back_up_data.results.map(r, r.target.name + ':' + r.stdout.trim()).join(', ') }}.
         Now set zookeeper.connect on every broker and client to ${{ ensemble.map(n, n.host).join(', ') }} only, and restart the brokers one
         at a time. Put the new server lines of zoo.cfg into your configuration management. Keep ${{ retired }} off the network; if one
-        returns, run: selfheal run runbooks/zookeeper_fence_retired.yaml
+        returns, run: selfheal run builtin:zookeeper_fence_retired
   - id: done
     finish: { outcome: succeeded }
 

@@ -50,7 +50,7 @@ cases:
       path: [look, route, cannot_tell, stop_here]
       commands: []
       reason: "zk2: timed out"
-      notices: [{ severity: critical, says: selfheal run runbooks/zookeeper_hosts_lost.yaml }]
+      notices: [{ severity: critical, says: selfheal run builtin:zookeeper_hosts_lost }]
 
   - case: no member has data
     timeline: [{ at: 1s, wipe: [zk1, zk2, zk3] }]

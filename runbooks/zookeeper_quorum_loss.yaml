@@ -354,7 +354,7 @@ steps:
         ${{ (steps.look_again.succeeded ? steps.look_again.results : steps.look_once_more.succeeded ? steps.look_once_more.results
         : steps.look.results).filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }}.
         If their hosts are gone for good, move them from zookeeper_nodes to nodes with 'roles: [retired_zookeeper]'
-        (see docs/runbooks/zookeeper_hosts_lost.md), then run: selfheal run runbooks/zookeeper_hosts_lost.yaml
+        (see docs/runbooks/zookeeper_hosts_lost.md), then run: selfheal run builtin:zookeeper_hosts_lost
   - id: stop_here
     finish: { outcome: escalated, message: *unknown }
 

@@ -200,11 +200,23 @@ static const cpages_file files[] = {
 {"runbooks/cascade_failure.yaml", (const unsigned char[]){
 #embed "../../../runbooks/cascade_failure.yaml" suffix(,)
 0}},
+{"runbooks/certificate_expiry.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/certificate_expiry.test.yaml" suffix(,)
+0}},
+{"runbooks/certificate_expiry.yaml", (const unsigned char[]){
+#embed "../../../runbooks/certificate_expiry.yaml" suffix(,)
+0}},
 {"runbooks/consumer_lag.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/consumer_lag.test.yaml" suffix(,)
 0}},
 {"runbooks/consumer_lag.yaml", (const unsigned char[]){
 #embed "../../../runbooks/consumer_lag.yaml" suffix(,)
+0}},
+{"runbooks/free_disk_space.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/free_disk_space.test.yaml" suffix(,)
+0}},
+{"runbooks/free_disk_space.yaml", (const unsigned char[]){
+#embed "../../../runbooks/free_disk_space.yaml" suffix(,)
 0}},
 {"runbooks/kraft_quorum_loss.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/kraft_quorum_loss.test.yaml" suffix(,)
@@ -224,11 +236,29 @@ static const cpages_file files[] = {
 {"runbooks/multi_dc_failover.yaml", (const unsigned char[]){
 #embed "../../../runbooks/multi_dc_failover.yaml" suffix(,)
 0}},
+{"runbooks/redis_failover.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/redis_failover.test.yaml" suffix(,)
+0}},
+{"runbooks/redis_failover.yaml", (const unsigned char[]){
+#embed "../../../runbooks/redis_failover.yaml" suffix(,)
+0}},
+{"runbooks/restart_http_service.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/restart_http_service.test.yaml" suffix(,)
+0}},
+{"runbooks/restart_http_service.yaml", (const unsigned char[]){
+#embed "../../../runbooks/restart_http_service.yaml" suffix(,)
+0}},
 {"runbooks/restart_service.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/restart_service.test.yaml" suffix(,)
 0}},
 {"runbooks/restart_service.yaml", (const unsigned char[]){
 #embed "../../../runbooks/restart_service.yaml" suffix(,)
+0}},
+{"runbooks/rolling_restart_etcd.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/rolling_restart_etcd.test.yaml" suffix(,)
+0}},
+{"runbooks/rolling_restart_etcd.yaml", (const unsigned char[]){
+#embed "../../../runbooks/rolling_restart_etcd.yaml" suffix(,)
 0}},
 {"runbooks/rolling_restart_kafka.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/rolling_restart_kafka.test.yaml" suffix(,)

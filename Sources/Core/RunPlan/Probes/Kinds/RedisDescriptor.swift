@@ -54,6 +54,7 @@ extension ProbeDescriptor {
             "version": .string("7.0.15"), "loading": .bool(false), "role": .string(role), "offset": .int(0),
             "replicas": .int(0),
         ]
-        return usual.merging(facts) { _, given in given }
+        let link: [String: Fact] = role == "replica" ? ["primary_address": .string("primary:6379")] : [:]
+        return usual.merging(link) { $1 }.merging(facts) { _, given in given }
     }
 }

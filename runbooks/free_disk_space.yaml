@@ -1,0 +1,188 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+#
+# Deletes old files from one directory after an approval, if its file system is too full. It deletes only regular files
+# that match the pattern and the age, follows no symbolic link below the directory, and stays on the directory's file system.
+runbook: free_disk_space
+title: Delete old files from one directory if its file system is too full
+severity: warning
+
+parameters:
+  node: { type: string, description: The name of the node in the configuration }
+  directory: { type: string, description: "The absolute path of the directory to clean, with its subdirectories" }
+  pattern: { type: string, description: "The names of the files to delete, as a shell pattern such as *.log.gz" }
+  older_than: { type: duration, default: 7d, description: Files that were modified more recently are kept }
+  max_used_percent: { type: int, default: 80, description: The usage of the file system above which files are deleted }
+
+targets:
+  host: { nodes: ["${{ parameters.node }}"] }
+
+autonomy: observe                          # only an operator or a calling runbook can say which files may go
+deadline: 2h
+
+properties:
+  - before: { first: may_i, then: delete_files }
+  - every_path: { notifies: oncall, unless: not_needed }
+  - every_path: { ends_within: 2h }
+  - possible: { ends: succeeded }
+
+steps:
+  - id: measure
+    title: Check the parameters and measure the file system
+    probe:
+      targets: host
+      ssh:
+        command:
+          - sh
+          - -c
+          - |
+            refuse() { echo "$1" >&2; exit 2; }
+            case $1 in /*) ;; *) refuse "'directory' must be an absolute path" ;; esac
+            case $2 in '' | */*) refuse "'pattern' must be a file name without '/'" ;; esac
+            [ "$3" -ge 0 ] && [ "$3" -le 99 ] || refuse "'max_used_percent' must be from 0 to 99"
+            cd -P "$1" || exit 2
+            [ ! . -ef / ] || refuse "'directory' must not be the root directory"
+            used=$(df -P . | sed -n '2s/.* \([0-9][0-9]*\)% .*/\1/p')
+            [ -n "$used" ] || refuse "df does not report the usage of $1"
+            echo "$used% used"
+            [ "$used" -le "$3" ]
+          - has-room
+          - ${{ parameters.directory }}
+          - ${{ parameters.pattern }}
+          - ${{ parameters.max_used_percent }}
+    timeout: 30s
+  - id: is_it_full
+    choose:
+      - when: steps.measure.results.all(r, r.exit_status == 1)
+        next: list_files
+      - when: steps.measure.results.all(r, r.exit_status == 0)
+        next: not_needed
+      - otherwise: not_measured
+      - if_unknown: not_measured
+
+  - id: list_files
+    title: Count the files that would be deleted
+    probe:
+      targets: host
+      ssh:
+        command:
+          - sh
+          - -c
+          - |
+            cd -P "$1" || exit 2
+            find . -xdev -type f -name "$2" -mmin "+$3" -printf '%k %P\n' | awk '
+              { kib += $1; if (NR <= 5) { sub(/^[0-9]+ /, ""); names = names (NR > 1 ? ", " : "") $0 } }
+              END { if (NR == 0) exit 1; printf "%d files, %.1f MiB: %s%s\n", NR, kib / 1024, names, (NR > 5 ? ", ..." : "") }'
+          - old-files
+          - ${{ parameters.directory }}
+          - ${{ parameters.pattern }}
+          - ${{ (parameters.older_than + duration('59.999s')).getMinutes() }}   # rounded up
+    timeout: 5m
+  - id: are_there_files
+    choose:
+      - when: steps.list_files.results.all(r, r.exit_status == 0)
+        next: may_i
+      - otherwise: no_files
+      - if_unknown: no_files
+  - id: may_i
+    title: Delete the files?
+    approve:
+      message: >-
+        ${{ parameters.directory }} on ${{ parameters.node }} is ${{ steps.measure.results[0].stdout.trim() }}. Delete its
+        files that match ${{ parameters.pattern }} and are older than ${{ parameters.older_than }}? Found
+        ${{ steps.list_files.results[0].stdout.trim() }}
+      from: [role:sre]
+      timeout: 30m
+      on_timeout: refused
+      channels: [oncall]
+    if_refused: not_approved
+
+  - id: delete_files
+    run:
+      targets: host
+      script: |
+        set -eu
+        [ ! "$DIRECTORY" -ef / ] || exit 2
+        find "$DIRECTORY/" -xdev -type f -name "$PATTERN" -mmin "+$MINUTES" -delete -print
+      env:
+        DIRECTORY: ${{ parameters.directory }}
+        PATTERN: ${{ parameters.pattern }}
+        MINUTES: ${{ (parameters.older_than + duration('59.999s')).getMinutes() }}
+      effect: changes                      # 'wipes' would mean that the node loses its service's data and goes down
+      repeat: safe                         # a second run deletes no other files, and a full disk has no room for a receipt
+    timeout: 15m
+    if_in_doubt: measure_again
+
+  - id: measure_again
+    probe:
+      targets: host
+      ssh:
+        command:
+          - sh
+          - -c
+          - |
+            used=$(df -P "$1" | sed -n '2s/.* \([0-9][0-9]*\)% .*/\1/p')
+            echo "$used% used"
+            [ "$used" -le "$2" ]
+          - room-left
+          - ${{ parameters.directory }}
+          - ${{ parameters.max_used_percent }}
+    timeout: 30s
+  - id: is_there_room
+    choose:
+      - when: steps.measure_again.results.all(r, r.exit_status == 0)
+        next: announce
+      - otherwise: still_full
+      - if_unknown: still_full
+  - id: announce
+    notify:
+      channels: [oncall]
+      severity: info
+      message: >-
+        Deleted ${{ parameters.pattern }} older than ${{ parameters.older_than }} from ${{ parameters.directory }} on
+        ${{ parameters.node }}. Before: ${{ steps.measure.results[0].stdout.trim() }}. Now:
+        ${{ steps.measure_again.results[0].stdout.trim() }}.
+  - id: done
+    finish: { outcome: succeeded }
+
+  - id: not_needed
+    finish: { outcome: not_needed, message: "${{ steps.measure.results[0].stdout.trim() }}" }
+
+  - id: not_measured
+    notify:
+      channels: [oncall]
+      severity: warning
+      message: >-
+        No file was deleted on ${{ parameters.node }}:
+        ${{ steps.measure.results.map(r, r.problem != '' ? r.problem : r.stderr.trim())[0] }}
+    next: stop_here
+  - id: no_files
+    notify:
+      channels: [oncall]
+      severity: critical
+      message: >-
+        ${{ parameters.directory }} on ${{ parameters.node }} is ${{ steps.measure.results[0].stdout.trim() }}, but no file
+        was found that matches ${{ parameters.pattern }} and is older than ${{ parameters.older_than }}.
+        ${{ steps.list_files.results.map(r, r.problem != '' ? r.problem : r.stderr.trim())[0] }}
+    next: stop_here
+  - id: not_approved
+    notify: { channels: [oncall], severity: warning, message: "No file was deleted on ${{ parameters.node }}: ${{ run.reason }}" }
+  - id: stop_here
+    finish: { outcome: escalated, message: no file was deleted }
+
+  - id: still_full
+    notify:
+      channels: [oncall]
+      severity: critical
+      message: >-
+        ${{ parameters.directory }} on ${{ parameters.node }} may still be too full after the cleanup:
+        ${{ steps.measure_again.results.map(r, r.problem != '' ? r.problem : r.stdout.trim())[0] }}. Look for other large
+        files, and for deleted files that a process still has open.
+  - id: give_up
+    finish: { outcome: escalated, message: the cleanup may not have freed enough space }
+
+on_failure:
+  - id: tell_failure
+    notify:
+      channels: [oncall]
+      severity: critical
+      message: "The cleanup of ${{ parameters.directory }} on ${{ parameters.node }} failed at ${{ run.step }}: ${{ run.reason }}"

@@ -1,0 +1,122 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+#
+# Restarts every member of an etcd cluster, one at a time. The leader goes last, so that leadership changes only once.
+# The run starts only if every member is healthy, and stops at the first member that does not come back.
+runbook: rolling_restart_etcd
+title: Restart an etcd cluster one member at a time, the leader last
+severity: warning
+
+parameters:
+  between: { type: duration, default: 30s, description: The pause after each member is healthy again }
+
+settings:
+  etcdctl: { type: string, default: etcdctl, description: "The etcdctl program on the members, or a wrapper that adds TLS options and a login" }
+
+targets:
+  members: { role: etcd }
+
+autonomy: observe                          # a planned change, never triggered automatically
+deadline: 4h
+locks: [etcd]
+
+assume:
+  quorums: [etcd]
+properties:
+  - never: { step: restart_member, unless: "members.all(n, n.serving)" }
+  - before: { first: look, then: restart_member }
+  - at_most: { down_by_us: 1, of: members }
+  - every_path: { notifies: oncall }
+  - every_path: { ends_within: 4h5m }      # the deadline, plus the time to send the notification
+  - possible: { ends: succeeded }
+
+steps:
+  - id: look
+    title: Find the leader, and check that every member is healthy
+    probe:
+      targets: members
+      expect_targets: 3..9                 # a smaller cluster loses its quorum at any restart
+      ssh:
+        command:
+          - sh
+          - -c
+          # Exits with 0 on a follower and 10 on the leader. '--cluster' also covers members that the inventory lacks.
+          - |
+            "$1" --endpoints "$2" endpoint health --cluster >&2 || exit 1
+            status=$("$1" --endpoints "$2" endpoint status --write-out fields) || exit 1
+            field() { printf '%s\n' "$status" | sed -n "s/^\"$1\" : //p"; }
+            [ -n "$(field Leader)" ] || exit 1
+            [ "$(field Leader)" != "$(field MemberID)" ] || exit 10
+          - etcd-role
+          - ${{ settings.etcdctl }}
+          - "${{ target.host.contains(':') ? '[' + target.host + ']' : target.host }}:${{ target.ports.main }}"
+    timeout: 30s
+  - id: is_it_whole
+    choose:
+      - when: >-
+          steps.look.results.all(r, r.exit_status == 0 || r.exit_status == 10)
+          && steps.look.results.exists_one(r, r.exit_status == 10)
+        next: announce_start
+      - otherwise: not_whole               # restarting a member of a degraded cluster can lose the quorum
+      - if_unknown: not_whole
+
+  - id: announce_start
+    notify:
+      channels: [oncall]
+      severity: info
+      message: >-
+        Restarting the etcd members, the leader last: ${{ steps.look.results.sortBy(r, r.exit_status == 10).map(r, r.target) }}
+
+  - id: roll
+    for_each:
+      as: member
+      in: steps.look.results.sortBy(r, r.exit_status == 10).map(r, r.target)
+      serial: 1
+      stop_after_failures: 1
+    steps:
+      - id: restart_member
+        run: { targets: "[member]", service: etcd, do: restart }
+        require: members.all(n, n.serving)
+        timeout: 2m
+      - id: it_is_back
+        title: Wait until all members are healthy again
+        wait:
+          targets: "[member]"
+          ssh:
+            command:
+              - ${{ settings.etcdctl }}
+              - --endpoints
+              - "${{ target.host.contains(':') ? '[' + target.host + ']' : target.host }}:${{ target.ports.main }}"
+              - endpoint
+              - health
+              - --cluster
+          until: result.exit_status == 0 && members.all(n, n.serving)
+          every: 1s
+        timeout: 5m
+      - id: let_clients_return
+        pause: parameters.between
+
+  - id: announce
+    notify:
+      channels: [oncall]
+      severity: info
+      message: "All ${{ size(members) }} etcd members were restarted in ${{ run.elapsed }}."
+  - id: done
+    finish: { outcome: succeeded }
+
+  - id: not_whole
+    notify:
+      channels: [oncall]
+      severity: warning
+      message: >-
+        No etcd member was restarted: the cluster must have one leader and only healthy members. Found:
+        ${{ steps.look.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.exit_status == 10 ? 'leader' :
+        r.exit_status == 0 ? 'follower' : r.stderr.trim().split('\n').filter(line, !line.startsWith('{')).join('; '))) }}
+  - id: stop_here
+    finish: { outcome: escalated, message: some members may not be healthy }
+
+on_failure:
+  - id: tell_failure
+    notify:
+      channels: [oncall]
+      severity: critical
+      message: "The rolling restart of etcd stopped at ${{ run.step }}: ${{ run.reason }}. No further member will be restarted."
