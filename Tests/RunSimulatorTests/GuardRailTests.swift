@@ -179,6 +179,7 @@ import Testing
         )
         #expect(result.outcome == .succeeded && result.isSuccessful, "\(result.text)")
         #expect(result.path.filter { $0 == "may_it_start" || $0 == "done" }.count == 4, "\(result.path)")
+        #expect(result.text.contains("3 of 3 kafka_broker nodes, 0 of 3 zookeeper nodes serving"), "\(result.text)")
         let rests = try result.entry(.trigger, "delayed: ")
         #expect(rests.text.contains("its cooldown of 30m"), "\(rests.text)")
         let ends = result.timeline.filter { $0.kind == .end }.map(\.at)

@@ -138,9 +138,13 @@ extension MonitorMachine {
         guard runbook.scope.contains(where: { self.health(of: $0) == .down }) else {
             return nil
         }
-        let serving = runbook.scope.count { self.health(of: $0) == .up }
+        let groups = Dictionary(grouping: runbook.scope) { self.inventory[$0]?.roles.first ?? "other" }
+        let counts = groups.sorted { $0.key < $1.key }.map { role, nodes in
+            let serving = nodes.count { self.health(of: $0) == .up }
+            return "\(serving) of \(nodes.count.counted(groups.count == 1 ? "node" : "\(role) node"))"
+        }
         return "active for \(self.now.elapsed(since: firing.since).rounded)\(firing.parameterText); "
-            + "\(serving) of \(runbook.scope.count.counted("node")) serving"
+            + "\(counts.joined(separator: ", ")) serving"
     }
 
     /// Describes the runbook's down nodes and its unknown nodes, in one sentence each.
