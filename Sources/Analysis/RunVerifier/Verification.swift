@@ -195,7 +195,8 @@ package struct Verification: Sendable {
 
     /// Returns each node's possible initial states.
     ///
-    /// Nodes that a trigger reads may be in any state, and the others are healthy.
+    /// Nodes that a trigger reads may be in any state, and the others are healthy. Without a trigger, the members of
+    /// ZooKeeper and of declared quorums may be in any state.
     private static func choices(
         _ binding: RunBinding,
         _ rules: ClusterModel,
@@ -207,7 +208,8 @@ package struct Verification: Sendable {
             trigger.condition.cel.freeNames.flatMap { runState.machine.nodes(selectedBy: $0) }
         }
         var choices = rules.kinds.enumerated().map { index, kind -> [Assumptions.InitialState] in
-            let isSuspect = triggering.isEmpty ? kind == .member : triggering.contains(rules.name(index))
+            let isMember = kind == .member || !rules.declaredVoters(for: index).isEmpty
+            let isSuspect = triggering.isEmpty ? isMember : triggering.contains(rules.name(index))
             guard isSuspect else {
                 return [.up]
             }

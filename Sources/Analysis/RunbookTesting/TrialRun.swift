@@ -92,6 +92,7 @@ package enum TrialRun {
             } else {
                 var host = Scenario.Host(name: node.name, roles: node.roles)
                 host.datacenter = node.datacenter
+                host.isVoter = node.isVoter
                 let modeled = [RoleTraits.zookeeper, .kafkaBroker].map(\.service)
                 host.service = (node.services + inventory.services).first { !modeled.contains($0.name) }?.name
                 scenario.cluster.hosts.append(host)

@@ -24,8 +24,13 @@ package struct CheckedRunbook {
 
     /// Checks a document.
     ///
-    /// `loader` finds called runbooks, and only editors need `keepsNames`.
-    package init(_ document: YAMLDocument, loader: RunbookLoader = .none, keepsNames: Bool = false) {
+    /// `loader` finds called runbooks, `roles` are those that a configuration declares, and only editors need `keepsNames`.
+    package init(
+        _ document: YAMLDocument,
+        loader: RunbookLoader = .none,
+        roles: [RoleTraits] = [],
+        keepsNames: Bool = false
+    ) {
         self.file = document.file
         self.root = document.root
         let parsed = document.root.map { RunbookParser.parse($0) }
@@ -37,6 +42,7 @@ package struct CheckedRunbook {
                 path: document.file.path,
                 loader: loader,
                 earlier: diagnostics,
+                roles: roles,
                 keepsNames: keepsNames
             )
         }

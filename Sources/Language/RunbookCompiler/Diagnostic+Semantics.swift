@@ -45,6 +45,20 @@ extension Diagnostic {
         )
     }
 
+    static func quorumIsNotSelected(_ role: String, at span: SourceSpan, known: [String]) -> Self {
+        self.error(
+            650,
+            "no selection has the role '\(role)'",
+            at: span,
+            help: "'quorums' lists roles, as in 'targets: { members: { role: etcd } }' and 'quorums: [etcd]'",
+            typo: DidYouMean.typo(for: role, among: known)
+        )
+    }
+
+    static func builtInRoleIsNoQuorum(_ role: String, at span: SourceSpan) -> Self {
+        self.error(650, "the built-in role '\(role)' is not a quorum", at: span, help: "remove it from 'quorums'")
+    }
+
     static func everybodyIsBehind(_ selection: String, at span: SourceSpan) -> Self {
         self.error(
             650,

@@ -108,11 +108,16 @@ package struct RunbookFile {
 
     /// Adds diagnostics for anything that the runbook needs and the configuration lacks, if the file is a valid
     /// runbook.
+    ///
+    /// The lint rules run again if the configuration declares a quorum.
     package func compared(with loaded: LoadedConfiguration) -> RunbookFile {
         guard let plan = self.plan, let configuration = loaded.configuration else {
             return self
         }
         var compared = self
+        if let roles = configuration.inventory.roles, roles.contains(where: \.hasQuorum) {
+            compared.diagnostics = Self.compile(YAMLDocument.parse(self.file), roles: roles).diagnostics
+        }
         let settled = ResolvedPlan(plan, by: configuration).plan
         compared.diagnostics += RunbookFit.mismatches(
             of: settled,
@@ -148,9 +153,10 @@ package struct RunbookFile {
         return "a configuration\(environment)\(nodes)\(channels), "
     }
 
-    private static func compile(_ document: YAMLDocument) -> RunbookFile {
+    private static func compile(_ document: YAMLDocument, roles: [RoleTraits] = []) -> RunbookFile {
         let called = CalledFiles()
-        let checked = CheckedRunbook(document, loader: RunbookLoader(knowsZone: SystemZones.knows) { called.read($0) })
+        let loader = RunbookLoader(knowsZone: SystemZones.knows) { called.read($0) }
+        let checked = CheckedRunbook(document, loader: loader, roles: roles)
         let selections = (checked.root?["targets"]?.mapping ?? []).map { ($0.key.text, $0.key.span) }
         return RunbookFile(
             file: checked.file,

@@ -5,7 +5,7 @@ package import RunVocabulary
 
 /// The impact on the cluster's clients, from the start of a simulation until the cluster has settled.
 package struct ClientImpact: Hashable, Sendable {
-    /// The total time for which ZooKeeper had no leader.
+    /// The total time for which ZooKeeper had no leader, or a declared quorum was lost.
     package private(set) var leaderless = Milliseconds(0)
     /// The total time for which some partition had no running replica.
     package private(set) var offline = Milliseconds(0)
@@ -45,7 +45,9 @@ package struct ClientImpact: Hashable, Sendable {
         }
         self.revision = clusterState.revision
         let wasOut = self.endsInOutage
-        self.isLeaderless = !clusterState.cluster.members.isEmpty && !clusterState.ensemble.hasQuorum
+        self.isLeaderless =
+            !clusterState.cluster.members.isEmpty && !clusterState.ensemble.hasQuorum
+            || clusterState.declaredQuorums.contains(where: \.isLost)
         self.nowOffline = clusterState.group.offlineEverywhere
         self.peakOffline = max(self.peakOffline, self.nowOffline)
         self.endsLeaderless = self.isLeaderless

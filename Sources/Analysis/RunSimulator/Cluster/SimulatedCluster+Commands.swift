@@ -149,7 +149,8 @@ extension SimulatedCluster {
         case .broker:
             let hangs = !isBeside && self.process(at: place).phase == .up && self.missingQuorum != nil
             return self.generator.length(in: hangs ? self.durations.stopBrokerWithoutQuorum : self.durations.stopBroker)
-        case .host: return .zero
+        case .host(let index):
+            return self.isQuorumMember(host: index) ? self.generator.length(in: self.durations.stopMember) : .zero
         }
     }
 

@@ -58,9 +58,13 @@ extension SimulatedCluster {
         guard !monitors.isEmpty else {
             return ["problem": .string("\(node) has no monitor in the inventory")]
         }
+        let lacksQuorum = self.declaredQuorums.contains(where: \.isLost) && self.lacksQuorum(self.place(of: node))
         let reports = monitors.map { monitor in
             var facts = self.reply(of: node, to: monitor.probe.simulatedQuestion)
             facts["serving"] = facts["serving"] ?? facts["open"]
+            if facts["serving"] != nil, lacksQuorum {
+                facts["serving"] = .bool(false)
+            }
             return (monitor: monitor, facts: facts)
         }
         // The health model decides `health`, over several probes.

@@ -22,6 +22,7 @@ package struct SimulatedCluster: Sendable {
     enum Change: Hashable, Sendable {
         case ensemble(Ensemble.Plan)
         case memberStarted(index: Int, life: Int)
+        case hostStarted(index: Int, life: Int)
         case brokerStarted(index: Int, life: Int)
         case brokerCaughtUp(index: Int, life: Int)
         case sessionExpires(index: Int)
@@ -42,6 +43,7 @@ package struct SimulatedCluster: Sendable {
     var ensemble: Ensemble { didSet { self.revision += 1 } }
     var group: BrokerGroup { didSet { self.revision += 1 } }
     var hosts: [SimulatedProcess] { didSet { self.revision += 1 } }
+    var declaredQuorums: [DeclaredQuorum] { didSet { self.revision += 1 } }
     /// A counter that changes whenever a probe result might change.
     private(set) var revision = 0
     var commandOverrides: [Scenario.CommandOverride]
@@ -67,6 +69,7 @@ package struct SimulatedCluster: Sendable {
         self.ensemble = Ensemble(scenario.cluster)
         self.group = BrokerGroup(scenario.cluster)
         self.hosts = scenario.cluster.hosts.map { SimulatedProcess($0.process == .up ? .up : .down) }
+        self.declaredQuorums = DeclaredQuorum.all(in: scenario.cluster)
         self.commandOverrides = scenario.commandOverrides
         self.answers = scenario.answers
         self.scripts = scenario.scripts
@@ -118,6 +121,11 @@ package struct SimulatedCluster: Sendable {
                 self.ensemble.members[index].process.enter(.up)
                 self.note("\(self.ensemble.members[index].name) is running")
             }
+        case .hostStarted(let index, let life):
+            if self.hosts[index].life == life {
+                self.hosts[index].enter(.up)
+                self.note("\(self.cluster.hosts[index].name) is running")
+            }
         case .brokerStarted(let index, let life):
             if self.group.brokers[index].process.life == life {
                 self.finishStart(ofBroker: index)
@@ -163,6 +171,7 @@ package struct SimulatedCluster: Sendable {
         for place in self.controllers.catchingUp {
             self.change(place) { $0.hasLostLog = false }
         }
+        self.settleDeclaredQuorums()
         self.settleBrokers()
         self.planRetentionCheck()
     }
@@ -214,6 +223,8 @@ package struct SimulatedCluster: Sendable {
         case .member(let index):
             self.plan(.memberStarted(index: index, life: life), after: self.durations.startMember)
         case .broker(let index): self.beginStart(ofBroker: index)
+        case .host(let index) where self.startsHostsAtOnce && self.isQuorumMember(host: index):
+            self.plan(.hostStarted(index: index, life: life), after: self.durations.startMember)
         // The model knows nothing about this service, so only its command takes time.
         case .host where self.startsHostsAtOnce: self.change(place) { $0.enter(.up) }
         case .host: break
@@ -311,6 +322,7 @@ extension Scenario.Cluster {
         let hosts = self.hosts.enumerated().map { index, host in
             var node = Node(name: host.name, host: host.name.text, roles: host.roles)
             node.datacenter = host.datacenter
+            node.isVoter = host.isVoter
             if let seat = seats.first(where: { $0.place == .host(index) }) {
                 node.id = seat.id
                 node.ports = ["controller": 9093]

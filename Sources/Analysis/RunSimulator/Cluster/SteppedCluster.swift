@@ -44,6 +44,10 @@ package struct SteppedCluster: Sendable {
         for (node, beginning) in zip(inventory.nodes, initialStates) {
             scenario.cluster.add(node, beginning)
         }
+        // The verifier has already decided which services affect a node.
+        scenario.cluster.roles = (inventory.roles ?? []).map {
+            RoleTraits(name: $0.name, service: nil, hasQuorum: $0.hasQuorum)
+        }
         // One partition begins at each broker.
         let sites = Dictionary(grouping: scenario.cluster.brokers, by: \.datacenter)
         scenario.cluster.partitions = sites.values.map(\.count).max() ?? 0
@@ -215,7 +219,7 @@ extension Scenario.Cluster {
             self.brokers.append(broker)
         } else {
             var host = Scenario.Host(name: node.name, roles: node.roles)
-            host.process = process
+            (host.process, host.isVoter) = (process, node.isVoter)
             self.hosts.append(host)
             self.attributes[node.name, default: .init()].isMonitored = !node.allMonitors.isEmpty
         }

@@ -91,8 +91,16 @@ extension KeyTable {
     static let simulatedDurations = KeyTable(
         "durations",
         [
-            duration("start_member", usual.startMember, "The time until a started ZooKeeper member answers."),
-            duration("stop_member", usual.stopMember, "The time to stop a ZooKeeper member."),
+            duration(
+                "start_member",
+                usual.startMember,
+                "The time until a started member of ZooKeeper or of a declared quorum answers."
+            ),
+            duration(
+                "stop_member",
+                usual.stopMember,
+                "The time to stop a member of ZooKeeper or of a declared quorum."
+            ),
             duration("start_broker", usual.startBroker, "The time until a started broker accepts connections."),
             duration("stop_broker", usual.stopBroker, "The time to stop a broker."),
             duration(

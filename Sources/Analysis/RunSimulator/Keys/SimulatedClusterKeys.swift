@@ -57,7 +57,12 @@ extension KeyTable {
         "role_traits",
         [
             Key("service", .nonEmptyString, "The service whose process makes a node a member of the role."),
-            Key("quorum", .bool, default: false, "Whether the quorum guard rail protects a majority of its nodes."),
+            Key(
+                "quorum",
+                .bool,
+                default: false,
+                "Whether its nodes serve only while a majority runs, which the quorum guard rail protects."
+            ),
         ]
     )
 
@@ -89,6 +94,7 @@ extension KeyTable {
         [
             Key("roles", .nameList, required: true, "The roles by which runbooks select the node."),
             Key("service", .nonEmptyString, "The service name in commands that start or stop its process."),
+            Key("observer", .bool, default: false, "Whether it does not vote in the quorum of its role."),
         ]
     )
 

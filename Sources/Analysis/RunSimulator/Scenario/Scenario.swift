@@ -155,6 +155,8 @@ extension Scenario {
         package var roles: [String]
         /// The name of its service, for commands that start or stop it.
         package var service: String?
+        /// Whether it counts towards the quorums of its roles.
+        package var isVoter = true
         package var process = Process.up
         package var datacenter = ""
 

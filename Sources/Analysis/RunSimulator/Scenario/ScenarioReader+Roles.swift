@@ -3,6 +3,7 @@
 
 import KeyTables
 import RunPlan
+import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
@@ -26,5 +27,22 @@ extension ScenarioReader {
             )
         }
         return RoleTraits(name: name, service: fields.text("service"), hasQuorum: fields.flag("quorum"))
+    }
+
+    /// Reports an observer that has no quorum to observe.
+    func checkObservers(of cluster: Scenario.Cluster, written nodes: YAMLNode?) {
+        let quorums = cluster.roles.filter(\.hasQuorum).map(\.name)
+        for host in cluster.hosts where !host.isVoter && !host.roles.contains(where: { quorums.contains($0) }) {
+            guard let span = nodes?.pair(host.name.text)?.key.span else {
+                continue
+            }
+            self.mistakes.report(
+                .scenarioContradiction(
+                    "'\(host.name)' is an observer, but none of its roles is a declared quorum",
+                    at: span,
+                    help: "add 'roles: { NAME: { quorum: true } }' to the cluster, or delete 'observer'"
+                )
+            )
+        }
     }
 }

@@ -114,6 +114,7 @@ package struct ScenarioReader {
         cluster.hosts = fields.named("nodes").prefix(Self.nodeLimit).compactMap { self.host($0, &attributes) }
         cluster.attributes = attributes
         cluster.roles = fields.named("roles").compactMap { self.role($0, of: cluster.hosts) }
+        self.checkObservers(of: cluster, written: fields.pair("nodes")?.value)
         if let controllers = fields.take("controllers") {
             self.addControllers(controllers, fields, to: &cluster)
         }
@@ -218,6 +219,7 @@ package struct ScenarioReader {
         let roles = fields.require("roles", because: help).map { fields.texts(of: $0, "roles") } ?? []
         var host = Scenario.Host(name: NodeName(pair.key.text), roles: roles.map(\.text))
         host.service = fields.text("service")
+        host.isVoter = !fields.flag("observer")
         host.process = fields.word("state") ?? host.process
         host.datacenter = fields.text("datacenter") ?? ""
         attributes[host.name] = self.attributes(fields)

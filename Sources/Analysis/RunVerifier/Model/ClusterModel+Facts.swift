@@ -81,7 +81,8 @@ extension ClusterModel {
                     default: .tcp(port: "")
                     }
                 var facts = self.facts(of: index, asking: question, node, clusterState)
-                facts["serving"] = facts["serving"] ?? facts["open"]
+                let lacksQuorum = self.lacksQuorum(index, node, clusterState)
+                facts["serving"] = lacksQuorum ? .bool(false) : facts["serving"] ?? facts["open"]
                 return (monitor: monitor, facts: facts)
             }
             var facts = NodeMonitor.merged(reports).filter { ResultTypes.observedFieldNames.contains($0.key) }

@@ -47,6 +47,7 @@ struct ClusterModel: Sendable {
     let partitions: [Partition]
     /// The KRaft controllers, dedicated or combined: whether one serves depends on the others.
     let controllers: [Int]
+    let declaredQuorums: [DeclaredQuorum]
     /// A bit mask of the members and controllers.
     ///
     /// No broker starts without a leader among them.
@@ -68,6 +69,7 @@ struct ClusterModel: Sendable {
         self.controllers =
             kafka.plantedDefects.contains(.omitsCombinedControllers)
             ? self.brokers : kinds.indices.filter { inventory.nodes[$0].has(.kraftController) }
+        self.declaredQuorums = DeclaredQuorum.all(in: inventory, kinds)
         self.leaders = (self.members + self.controllers).reduce(0) { $0 | 1 << UInt16($1) }
         self.voters = kinds.indices.filter { kinds[$0] == .member && inventory.nodes[$0].isVoter }
         self.indices = Dictionary(uniqueKeysWithValues: inventory.nodes.enumerated().map { ($1.name, $0) })
@@ -431,7 +433,7 @@ struct ClusterModel: Sendable {
         if asksCluster {
             all |= self.mask(self.brokers) | self.leaders
         }
-        return all
+        return self.withDeclaredVoters(all)
     }
 
     /// Extends a node mask for starting brokers, which need a leader at that moment and so interact with the quorum
@@ -454,6 +456,6 @@ struct ClusterModel: Sendable {
         if all & self.mask(self.controllers) != 0 {
             all |= self.mask(self.controllers)
         }
-        return all
+        return self.withDeclaredVoters(all)
     }
 }

@@ -9,6 +9,7 @@ import RunVocabulary
 /// Builds an inventory for a runbook without a configuration, with the assumed number of nodes in each role.
 package enum SyntheticInventory {
     private static let sizes = Dictionary(uniqueKeysWithValues: RoleTraits.builtIn.map { ($0.name, 3) })
+    private static let quorumSize = 3
     private static let shortNames = [
         RoleTraits.zookeeper.name: "zk", RoleTraits.kafkaBroker.name: "kafka",
         RoleTraits.kraftController.name: "controller",
@@ -35,19 +36,33 @@ package enum SyntheticInventory {
                 }
                 continue
             }
-            let wanted = counts[selection.name] ?? self.expected(selection.name, in: plan) ?? self.sizes[role] ?? 1
+            let usual = self.sizes[role] ?? (plan.assumptions?.quorums?.contains(role) ?? false ? self.quorumSize : 1)
+            let wanted = counts[selection.name] ?? self.expected(selection.name, in: plan) ?? usual
             let prefix = self.shortNames[role] ?? role
             for _ in known.count..<max(wanted, known.count) {
                 let number = nodes.count { $0.roles == [role] } + 1
                 nodes.append(self.node(NodeName("\(prefix)\(number)"), role, datacenter))
             }
         }
-        return Inventory(
+        var inventory = Inventory(
             clusterName: "pretended",
             clusterID: "pretended-id",
             nodes: self.applying(kafka, to: nodes),
             services: self.services(of: plan)
-        ).withPlaceholderClusters(of: plan)
+        )
+        inventory.roles = self.roles(of: plan, configured: [])
+        return inventory.withPlaceholderClusters(of: plan)
+    }
+
+    /// The configured roles, with those that the runbook assumes to be quorums; `nil` if there are none.
+    private static func roles(of plan: Plan, configured: [RoleTraits]) -> [RoleTraits]? {
+        let assumed = (plan.assumptions?.quorums ?? []).filter { RoleTraits.builtIn(named: $0) == nil }
+        let quorums = assumed.map { name in
+            let known = configured.first { $0.name == name }
+            return RoleTraits(name: name, service: known?.service, monitor: known?.monitor, hasQuorum: true)
+        }
+        let all = configured.filter { !assumed.contains($0.name) } + quorums
+        return all.isEmpty ? nil : all.sorted { $0.name < $1.name }
     }
 
     /// The configured nodes that the runbook selects, with their labels and ports.
@@ -81,7 +96,7 @@ package enum SyntheticInventory {
             services: self.services(of: plan)
         )
         inventory.clusters = configured.clusters
-        inventory.roles = configured.roles
+        inventory.roles = self.roles(of: plan, configured: configured.roles ?? [])
         return inventory.withPlaceholderClusters(of: plan)
     }
 
@@ -181,7 +196,7 @@ package enum SyntheticInventory {
         case RoleTraits.zookeeper.name: node.ports = ["client": 2181, "admin": 8080]
         case RoleTraits.kafkaBroker.name: node.ports = ["broker": 9092]
         case RoleTraits.kraftController.name: node.ports = ["controller": 9093]
-        default: break
+        default: node.ports = ["main": 8000]
         }
         return node
     }

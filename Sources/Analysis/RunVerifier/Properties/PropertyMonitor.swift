@@ -332,12 +332,23 @@ extension PropertyRules {
     fileprivate func quorumFindings(_ act: Action, _ machine: RunMachine) -> [Finding] {
         let inventory = machine.binding.inventory
         guard let target = act.target, let node = inventory[target],
-            [.stops, .restarts, .wipes].contains(act.effectOnNode(in: inventory)),
-            let role = inventory.quorums(of: node).first(where: RoleTraits.builtIn.contains)
+            [.stops, .restarts, .wipes].contains(act.effectOnNode(in: inventory))
         else {
             return []
         }
-        let voters = inventory.voters(of: role)
+        return inventory.quorums(of: node).flatMap {
+            self.quorumFindings(act, on: target, among: inventory.voters(of: $0), machine)
+        }
+    }
+
+    private func quorumFindings(
+        _ act: Action,
+        on target: NodeName,
+        among voters: [Node],
+        _ machine: RunMachine
+    )
+        -> [Finding]
+    {
         let known = voters.map { voter in machine.freshFacts(of: voter.name)?["serving"] }
         let serving = zip(voters, known).filter { $0.1 == .bool(true) }.map(\.0.name)
         let unknown = zip(voters, known).filter { $0.1 == nil }.map(\.0.name)

@@ -22,7 +22,10 @@ struct PropertySubjects {
         case .everyStepCanBeReached: break
         case .nothingIsRepeatedBlindly: states = steps { $0.isMutating }
         case .dataLossIsApproved: states = steps { $0.endangersData }
-        case .quorumIsNotBrokenByUs, .writesAreNotStoppedByUs: states = steps { hasQuorum && $0.takesDown }
+        case .quorumIsNotBrokenByUs:
+            let hasVoters = hasQuorum || rules.inventory.nodes.contains { !rules.inventory.quorums(of: $0).isEmpty }
+            states = steps { hasVoters && $0.takesDown }
+        case .writesAreNotStoppedByUs: states = steps { hasQuorum && $0.takesDown }
         case .noDataIsLostByUs:
             states = steps { $0 == .wipes || !rules.members.isEmpty && ($0 == .starts || $0 == .restarts) }
         case .retentionFreesSpace: states = steps { $0 == .movesData }

@@ -77,6 +77,9 @@ extension VerificationReport {
             }
             lines.insert("kafka     \(mode)min.insync.replicas \(assumed.kafka.minInSyncReplicas)\(disk ?? "")", at: 1)
         }
+        if !self.quorums.isEmpty {
+            lines.insert("quorums   \(self.quorums.joined(separator: ", "))", at: 1)
+        }
         if !self.values.isEmpty {
             lines.insert("given     \(self.values.joined(separator: ", "))", at: 1)
         }
@@ -86,7 +89,8 @@ extension VerificationReport {
         if case let services = self.exploration.decisions.otherServices, !services.isEmpty {
             let names = services.sorted().map { "'\($0)'" }.joined(separator: ", ")
             lines.append(
-                "services  \(names): assumed not to affect ZooKeeper members or brokers"
+                "services  \(names): assumed not to affect "
+                    + (self.quorums.isEmpty ? "ZooKeeper members or brokers" : "quorum members or brokers")
             )
         }
         lines += self.untried.map { "untried   \($0)" }
@@ -179,6 +183,7 @@ extension VerificationReport {
                     JSONMember("kafka_mode", self.assumptions.kafka.mode.map { .string($0.rawValue) } ?? .null),
                     JSONMember("min_insync_replicas", .int(Int64(self.assumptions.kafka.minInSyncReplicas))),
                     JSONMember("values", .array(self.values.map { .string($0) })),
+                    JSONMember("quorums", .array(self.quorums.map { .string($0) })),
                     JSONMember("prints", .array(self.assumptions.prints.map { .string($0) })),
                     JSONMember(
                         "approvals",

@@ -236,7 +236,8 @@ struct EnabledTransitions: Sendable {
         case .observe(_, let nodes):
             let targets = nodes.map { rules.index(of: $0) }
             self.questions.append(Question(words: nil, targets: nodes, live: ObjectIdentifier(self.live)))
-            let others = targets.contains { $0.map(rules.hasQuorumMonitor) ?? false } ? rules.controllers : []
+            let controllers = targets.contains { $0.map(rules.hasQuorumMonitor) ?? false } ? rules.controllers : []
+            let others = controllers + targets.compactMap { $0 }.flatMap(rules.declaredVoters)
             self.addProbe(index, targets, (1, 1, 1), NodeState.visibleBits, reminderFor: others, mayLie: true, setting)
             for node in (targets.compactMap { $0 } + others) where rules.kinds[node] != .member {
                 self.visibilities[self.visibilities.count - 1].mask[node] = NodeState.monitoredBits

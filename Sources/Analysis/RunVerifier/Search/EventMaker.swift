@@ -169,7 +169,8 @@ struct EventMaker: Sendable {
         _ clusterState: AbstractCluster
     ) -> [String: Fact] {
         var visibility = Visibility(question: UInt64(index) << 32 | UInt64(node.visible))
-        for other in self.rules.controllers.contains(index) ? self.rules.controllers : [] {
+        let controllers = self.rules.controllers.contains(index) ? self.rules.controllers : []
+        for other in controllers + self.rules.declaredVoters(for: index) {
             visibility.clusterState.nodes[other] = clusterState[other].visible
         }
         return self.answer(to: visibility) { $0.observedFacts(of: index, node, clusterState) }

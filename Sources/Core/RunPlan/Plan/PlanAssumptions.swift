@@ -21,6 +21,8 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
     package var begin: [String: [NodeInitialState]]?
     /// The possible command outputs and response bodies, besides empty ones.
     package var prints: [String]?
+    /// The roles whose nodes form a quorum, besides the built-in and the configured ones.
+    package var quorums: [String]?
 
     package init() {}
 
@@ -33,5 +35,6 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
         case nodes = "nodes"
         case begin = "begin"
         case prints = "prints"
+        case quorums = "quorums"
     }
 }

@@ -23,7 +23,24 @@ extension RunbookCompiler {
             assumptions.begin = (assumptions.begin ?? [:]).merging([selection.value: states.map(\.value)]) { $1 }
         }
         assumptions.prints = syntax.prints?.map(\.value)
+        assumptions.quorums = syntax.quorums.map { self.quorums($0) }
         return assumptions
+    }
+
+    /// Checks that this runbook or a called one selects each role, and that the role is not a built-in one without a quorum.
+    private mutating func quorums(_ roles: [Spanned<String>]) -> [String] {
+        let called = self.regions.flatMap(\.states).flatMap { state -> [Selection] in
+            if case .call(let call) = state.action { call.selections } else { [] }
+        }
+        let selected = Set(self.syntax.selections.compactMap { $0.role?.value } + called.compactMap(\.role)).sorted()
+        for role in roles {
+            if RoleTraits.builtIn(named: role.value)?.hasQuorum == false {
+                self.report(.builtInRoleIsNoQuorum(role.value, at: role.span))
+            } else if !selected.contains(role.value) {
+                self.report(.quorumIsNotSelected(role.value, at: role.span, known: selected))
+            }
+        }
+        return Set(roles.map(\.value)).sorted()
     }
 
     private mutating func isSelection(_ name: Spanned<String>) -> Bool {

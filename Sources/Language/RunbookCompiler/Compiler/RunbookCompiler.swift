@@ -24,6 +24,8 @@ package struct RunbookCompiler {
     var clusterNames: [PlanClusterName] = []
     /// The diagnostics from earlier phases.
     var earlier: [Diagnostic] = []
+    /// The roles that the configuration declares, for the lint rules.
+    var configuredRoles: [RoleTraits] = []
     let path: String
     let loader: RunbookLoader
     /// The files that are being compiled, this one last.
@@ -66,10 +68,12 @@ package struct RunbookCompiler {
         path: String,
         loader: RunbookLoader,
         earlier: [Diagnostic] = [],
+        roles: [RoleTraits] = [],
         keepsNames: Bool
     ) -> (plan: Plan?, diagnostics: [Diagnostic], names: NameScopes?) {
         var compiler = RunbookCompiler(syntax: syntax, path: path, loader: loader)
         compiler.earlier = earlier
+        compiler.configuredRoles = roles
         if keepsNames {
             compiler.names = NameScopes(head: compiler.environment.selectionsOnly)
         }
@@ -166,6 +170,7 @@ package struct RunbookCompiler {
         let rules = LintRules(
             syntax: self.syntax,
             plan: plan,
+            configuredRoles: self.configuredRoles,
             lists: self.lists,
             stepUse: self.stepUse,
             asked: self.readsAskedField ? self.environment.steps : nil,

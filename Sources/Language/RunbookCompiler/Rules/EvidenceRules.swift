@@ -14,10 +14,13 @@ struct EvidenceRules {
     private let rules: LintRules
     /// The selections of ZooKeeper's members, sorted.
     private let ensembles: [String]
+    /// The selections of the declared quorums' members.
+    private let declared: [String]
 
     init(_ rules: LintRules) {
         self.rules = rules
         self.ensembles = rules.selections(ofRole: RoleTraits.zookeeper.name).sorted()
+        self.declared = rules.declaredQuorums.flatMap { rules.selections(ofRole: $0.name) }
     }
 
     func check(_ act: RuleRegion.Action) -> [Diagnostic] {
@@ -75,10 +78,11 @@ struct EvidenceRules {
         }
     }
 
-    /// Warns about waiting only for a ZooKeeper member's port, which says nothing about its quorum.
+    /// Warns about waiting only for a member's port, which says nothing about its quorum.
     private func portOnlyWait(_ step: StepSyntax) -> [Diagnostic] {
         guard case .wait(let wait) = step.verb, case .tcp? = wait.probe,
-            let names = wait.targets?.nodes?.cel?.freeNames, names.contains(where: { self.ensembles.contains($0) }),
+            let names = wait.targets?.nodes?.cel?.freeNames,
+            let selection = (self.ensembles + self.declared).first(where: { names.contains($0) }),
             let until = wait.until, until.cel?.text.contains("!") == false
         else {
             return []
@@ -88,7 +92,9 @@ struct EvidenceRules {
                 Code(431),
                 "'\(step.name.value)' treats an open port as proof that a member is serving",
                 at: step.verbSpan,
-                help: "wait with zookeeper: { ask: [srvr] } and until: result.serving"
+                help: self.ensembles.contains(selection)
+                    ? "wait with zookeeper: { ask: [srvr] } and until: result.serving"
+                    : "wait with a probe that needs the quorum, such as http: { port: main, path: /health }"
             )
         ]
     }

@@ -14,6 +14,8 @@ import RunbookSource
 struct LintRules {
     let syntax: RunbookSyntax
     let plan: Plan
+    /// The quorums besides the built-in ones.
+    let declaredQuorums: [RoleTraits]
     /// The runbook's own step lists.
     private let lists: [RegionID: RuleRegion]
     /// Which steps' results are read.
@@ -37,6 +39,7 @@ struct LintRules {
     init(
         syntax: RunbookSyntax,
         plan: Plan,
+        configuredRoles: [RoleTraits],
         lists: [RegionID: RuleRegion],
         stepUse: NameUse,
         asked: StepTypes?,
@@ -44,6 +47,7 @@ struct LintRules {
     ) {
         self.syntax = syntax
         self.plan = plan
+        self.declaredQuorums = Self.declaredQuorums(of: plan, configured: configuredRoles)
         self.lists = lists
         self.stepUse = stepUse
         self.asked = asked
@@ -186,9 +190,8 @@ struct LintRules {
     func selections(ofRole role: String) -> Set<String> {
         var names = Set(self.syntax.selections.filter { $0.role?.value == role }.map(\.name.value))
         let named = Set(self.syntax.selections.filter { $0.role == nil && $0.nodes != nil }.map(\.name.value))
-        guard !named.isEmpty, let service = RoleTraits.builtIn(named: role)?.service,
-            role != RoleTraits.kraftController.name
-        else {
+        let traits = RoleTraits.builtIn(named: role) ?? self.declaredQuorums.first { $0.name == role }
+        guard !named.isEmpty, let service = traits?.service, role != RoleTraits.kraftController.name else {
             return names
         }
         var lists = [self.syntax.steps, self.syntax.onFailure?.steps ?? [], self.syntax.finally ?? []]

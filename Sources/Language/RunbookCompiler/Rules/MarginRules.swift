@@ -16,10 +16,12 @@ enum MarginRules {
     private static let maxStops = 20
 
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        let members = Set(RoleTraits.quorumNames.flatMap(rules.selections(ofRole:)))
-        return regions.filter { $0.effects.contains(.stops) }.flatMap { region in
-            let stops = region.acts.lazy.compactMap { Stop($0, in: region, members, rules) }.prefix(self.maxStops)
-            return self.tooMany(Array(stops), region)
+        let stopping = regions.filter { $0.effects.contains(.stops) }
+        return rules.quorums.flatMap { quorum in
+            stopping.flatMap { region in
+                let stops = region.acts.lazy.compactMap { Stop($0, in: region, quorum, rules) }.prefix(self.maxStops)
+                return self.tooMany(Array(stops), region)
+            }
         }
     }
 
@@ -28,10 +30,11 @@ enum MarginRules {
         let targets: Targets
 
         /// Fails unless the action stops members without a `require` that keeps a margin.
-        init?(_ act: RuleRegion.Action, in region: RuleRegion, _ members: Set<String>, _ rules: LintRules) {
+        init?(_ act: RuleRegion.Action, in region: RuleRegion, _ quorum: LintRules.Quorum, _ rules: LintRules) {
+            let members = quorum.members
             guard act.effect == .stops, !(act.step.require?.cel?.keepsMargin ?? false), !act.startsAgain,
                 act.isOver(members, in: region)
-                    || RoleTraits.zookeeper.service.flatMap(act.effect(onService:)) == .stops,
+                    || quorum.service.flatMap(act.effect(onService:)) == .stops,
                 let nodes = act.syntax.targets?.nodes?.cel?.root,
                 let targets = Targets(
                     act.known.meaning(of: nodes),

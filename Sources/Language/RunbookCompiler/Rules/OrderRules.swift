@@ -17,7 +17,7 @@ struct OrderRules {
 
     init(_ rules: LintRules) {
         self.rules = rules
-        self.members = Set(RoleTraits.builtIn.map(\.name).flatMap(rules.selections(ofRole:)))
+        self.members = rules.clusterMembers
     }
 
     func check(_ act: RuleRegion.Action) -> [Diagnostic] {

@@ -12,14 +12,15 @@ private typealias Code = Diagnostic.Code
 /// Lint rules about keeping a quorum and checking for one.
 enum QuorumRules {
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        let members = Set(RoleTraits.quorumNames.flatMap(rules.selections(ofRole:)))
-        let together = self.together(regions, members)
-        guard !members.isEmpty else {
+        let all = rules.quorums
+        let together = all.flatMap { self.together(regions, $0) }
+        let selected = all.filter { !$0.members.isEmpty }
+        guard !selected.isEmpty else {
             return together
         }
         return together
             + regions.flatMap { region in
-                self.fixedOrder(region, members) + self.wipes(region, regions, members, rules)
+                selected.flatMap { self.fixedOrder(region, $0) + self.wipes(region, regions, $0, rules) }
                     + region.waits.flatMap { self.seenOnce(region.steps[$0]) }
             }
     }
@@ -27,14 +28,14 @@ enum QuorumRules {
     // MARK: Order
 
     /// Warns about parallel branches that each take down members of the same quorum.
-    private static func together(_ regions: [RuleRegion], _ members: Set<String>) -> [Diagnostic] {
+    private static func together(_ regions: [RuleRegion], _ quorum: LintRules.Quorum) -> [Diagnostic] {
         var seen: [String: (number: Int, step: StepSyntax)] = [:]
         var found: [Diagnostic] = []
         var reported: Set<String> = []
         for region in regions {
             guard let branch = region.branch,
-                let step = region.acts.first(where: { $0.effect.takesDown && $0.isOver(members) })?.step
-                    ?? region.calls.first(where: \.takesDownMembers)?.step
+                let step = region.acts.first(where: { $0.effect.takesDown && $0.isOver(quorum.members) })?.step
+                    ?? region.calls.first(where: { !$0.rolesTakenDown.isDisjoint(with: quorum.roles) })?.step
             else {
                 continue
             }
@@ -62,9 +63,9 @@ enum QuorumRules {
 
     /// Warns about a rolling restart in inventory order, which may restart the leader first and cause an election for
     /// each member.
-    private static func fixedOrder(_ region: RuleRegion, _ members: Set<String>) -> [Diagnostic] {
+    private static func fixedOrder(_ region: RuleRegion, _ quorum: LintRules.Quorum) -> [Diagnostic] {
         guard let loop = region.loop, let order = loop.syntax.elements, let root = order.cel?.root,
-            case .global(let name) = (root.sortedLeaderFirst ?? root).kind, members.contains(name),
+            case .global(let name) = (root.sortedLeaderFirst ?? root).kind, quorum.members.contains(name),
             let step = region.acts.first(where: { $0.effect == .restarts })?.step
                 ?? region.calls.first(where: { $0.effects.contains(.restarts) })?.step
         else {
@@ -78,7 +79,9 @@ enum QuorumRules {
                     : "false is sorted before true, so the leader is restarted first",
                 at: order.span,
                 notes: [Diagnostic.Note(message: "they are restarted here", span: step.name.span)],
-                help: "restart the leader last: \(name).sortBy(n, n.mode == 'leader')"
+                help: quorum.isBuiltIn
+                    ? "restart the leader last: \(name).sortBy(n, n.mode == 'leader')"
+                    : "restart the leader last: probe the members, and sort the results by whether each one leads"
             )
         ]
     }
@@ -88,9 +91,10 @@ enum QuorumRules {
     private static func wipes(
         _ region: RuleRegion,
         _ regions: [RuleRegion],
-        _ members: Set<String>,
+        _ quorum: LintRules.Quorum,
         _ rules: LintRules
     ) -> [Diagnostic] {
+        let members = quorum.members
         guard region.effects.contains(.wipes) else {
             return []
         }
@@ -102,18 +106,18 @@ enum QuorumRules {
             return []
         }
         let asksForEpoch = regions.contains { $0.steps.contains { $0.asksForEpoch } }
+        let example = quorum.isBuiltIn ? ", such as steps.look.results.filter(r, r.data == 'lost')" : ""
         return wipes.compactMap { act in
             if let all = act.wholeSelection(members, in: region) {
                 return .advice(
                     Code(425),
                     "'\(act.step.name.value)' destroys the data of every member, including the last copy",
                     at: act.step.name.span,
-                    help:
-                        "select members by the state of their disks, such as steps.look.results.filter(r, "
-                        + "r.data == 'lost'), and never all of '\(all)'"
+                    help: "select members by the state of their disks\(example), and never all of '\(all)'"
                 )
             }
-            guard !asksForEpoch else {
+            // No probe reads the disks of a declared role.
+            guard !asksForEpoch, quorum.isBuiltIn else {
                 return nil
             }
             return .advice(
@@ -158,11 +162,6 @@ extension CELNode {
         return (comparison, word) == (.notEqual, "leader") || (comparison, word) == (.equal, "follower")
             ? macro.target : nil
     }
-}
-
-extension Selection {
-    /// Whether its nodes vote.
-    var isOfQuorum: Bool { RoleTraits.builtIn(named: self.role)?.hasQuorum ?? false }
 }
 
 extension RuleRegion.Action {

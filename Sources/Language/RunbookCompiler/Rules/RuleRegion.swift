@@ -133,8 +133,8 @@ struct RuleRegion {
         let effects: Set<EffectClass>
         /// Whether it contains any probe.
         let probing: Bool
-        /// Whether it takes down members of a quorum that it selects itself.
-        let takesDownMembers: Bool
+        /// The roles of its own selections of which it takes nodes down.
+        let rolesTakenDown: Set<String>
 
         init(index: Int, step: StepSyntax, _ action: CallAction, among regions: [PlanRegion]) {
             self.index = index
@@ -142,7 +142,7 @@ struct RuleRegion {
             var open = PlanAction.call(action).regions
             var effects: Set<EffectClass> = []
             var probing = false
-            var members = Set(action.selections.filter(\.isOfQuorum).map(\.name))
+            var selections = action.selections
             var takenDown: Set<String> = []
             while let region = open.popLast() {
                 for state in regions[region.index].states {
@@ -155,7 +155,7 @@ struct RuleRegion {
                             takenDown.formUnion(action.targets?.nodes.cel.freeNames ?? [])
                         }
                     case .call(let action):
-                        members.formUnion(action.selections.filter(\.isOfQuorum).map(\.name))
+                        selections += action.selections
                     default: break
                     }
                     if let effect = state.action.effect {
@@ -165,7 +165,7 @@ struct RuleRegion {
             }
             self.effects = effects
             self.probing = probing
-            self.takesDownMembers = !members.isDisjoint(with: takenDown)
+            self.rolesTakenDown = Set(selections.filter { takenDown.contains($0.name) }.compactMap(\.role))
         }
     }
 

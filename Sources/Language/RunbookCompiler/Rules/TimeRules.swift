@@ -173,12 +173,12 @@ enum TimeRules {
 
     /// Whether a wait only confirms the result of a manual run, whose operator sees it fail.
     ///
-    /// A Kafka or ZooKeeper node that stays down endangers the cluster, so its wait needs a notification anyway.
+    /// A broker or a quorum member that stays down endangers its cluster, so its wait needs a notification anyway.
     private static func isFinalCheck(_ index: Int, in region: RuleRegion, _ rules: LintRules) -> Bool {
         !rules.isTriggered && region.loop == nil && region.branch == nil
             && !region.acts.contains { $0.index > index && $0.effect.isMutating }
             && !region.calls.contains { $0.index > index }
-            && RoleTraits.builtIn.allSatisfy { rules.selections(ofRole: $0.name).isEmpty }
+            && rules.clusterMembers.isEmpty
     }
 
     private static func triggers(_ rules: LintRules) -> [Diagnostic] {

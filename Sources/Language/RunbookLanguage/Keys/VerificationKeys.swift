@@ -33,6 +33,11 @@ extension KeyTable {
                 .texts,
                 "Further possible output of commands and servers. Empty output and the values in conditions are always tried."
             ),
+            Key(
+                "quorums",
+                .texts,
+                "The roles that 'check' and 'verify' treat as quorums. The guard rails read only the configuration's 'roles'."
+            ),
         ]
     )
 

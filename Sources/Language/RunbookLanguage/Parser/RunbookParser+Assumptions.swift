@@ -42,6 +42,7 @@ extension RunbookParser {
             let span = texts[Self.printLimit].span
             self.sink.report(.outOfRange("number of prints", texts.count, 1...Self.printLimit, at: span))
         }
+        syntax.quorums = reader.texts("quorums")
         reader.finish()
         return syntax
     }

@@ -155,6 +155,7 @@ package struct AssumptionsSyntax: Sendable {
     package var nodes: [(selection: Spanned<String>, count: Spanned<Int>)] = []
     package var begin: [(selection: Spanned<String>, states: [Spanned<NodeInitialState>])] = []
     package var prints: [Spanned<String>]?
+    package var quorums: [Spanned<String>]?
 }
 
 /// An expression with its YAML scalar, which maps its offsets to file positions.
