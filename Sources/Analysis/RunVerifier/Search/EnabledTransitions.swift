@@ -245,7 +245,8 @@ struct EnabledTransitions: Sendable {
         case .observe(_, let nodes):
             let targets = nodes.map { rules.index(of: $0) }
             self.questions.append(Question(words: nil, targets: nodes, live: ObjectIdentifier(self.live)))
-            let others = targets.contains { $0.map(rules.hasQuorumMonitor) ?? false } ? rules.controllers : []
+            let controllers = targets.contains { $0.map(rules.hasQuorumMonitor) ?? false } ? rules.controllers : []
+            let others = controllers + targets.compactMap { $0 }.flatMap(rules.declaredVoters)
             self.addProbe(
                 index,
                 targets,
