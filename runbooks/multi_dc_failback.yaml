@@ -35,12 +35,12 @@ parameters:
   share_pause: { type: duration, default: 10m, description: How long to monitor the result before other automation resumes }
 
 targets:
-  primary_brokers: { role: kafka_broker, datacenter: "${{ parameters.primary }}" }
-  secondary_brokers: { role: kafka_broker, datacenter: "${{ parameters.secondary }}" }
-  mirrors: { role: mirror, datacenter: "${{ parameters.secondary }}" }
-  back_mirrors: { role: mirror, datacenter: "${{ parameters.primary }}" }
-  witnesses: { role: witness }
-  control: { role: failover_control }
+  primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
+  secondary_brokers: { role: kafka_broker, cluster: "${{ parameters.secondary }}" }
+  mirrors: { role: mirror, cluster: "${{ parameters.secondary }}" }
+  back_mirrors: { role: mirror, cluster: "${{ parameters.primary }}" }
+  witnesses: { role: witness, cluster: "*" }
+  control: { role: failover_control, cluster: "*" }
 
 autonomy: observe                          # an operator starts it at a planned time
 deadline: 47h

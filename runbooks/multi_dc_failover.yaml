@@ -51,12 +51,12 @@ parameters:
     description: How long to monitor each stage of the consumer move before the next one
 
 targets:
-  primary_brokers: { role: kafka_broker, datacenter: "${{ parameters.primary }}" }
-  secondary_brokers: { role: kafka_broker, datacenter: "${{ parameters.secondary }}" }
-  mirrors: { role: mirror, datacenter: "${{ parameters.secondary }}" }
+  primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
+  secondary_brokers: { role: kafka_broker, cluster: "${{ parameters.secondary }}" }
+  mirrors: { role: mirror, cluster: "${{ parameters.secondary }}" }
   # At least two independent observers: one in the secondary datacenter and one in a third location.
-  witnesses: { role: witness }
-  control: { role: failover_control }
+  witnesses: { role: witness, cluster: "*" }
+  control: { role: failover_control, cluster: "*" }
 
 triggers:
   # An isolated datacenter times out, so its health is unknown rather than down. 'problem' reports the timeout.
