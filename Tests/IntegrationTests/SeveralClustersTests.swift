@@ -12,6 +12,8 @@ private final class Site {
     let east: ScriptedBroker
     let west: ScriptedBroker
     let project: Project
+    /// The reserved port of the daemon.
+    private let listener: ClosedPort
 
     init(watching runbooks: String = "") throws {
         func cluster(_ id: String) throws -> ScriptedBroker {
@@ -20,10 +22,13 @@ private final class Site {
             return try ScriptedBroker(scene, brokers: [1, 2, 3])
         }
         func nodes(_ prefix: String, _ cluster: ScriptedBroker) -> String {
-            (1...3).map { "{ name: \(prefix)\($0), host: 127.0.0.1, port: \(cluster.port($0)), id: \($0) }" }
-                .joined(separator: ", ")
+            ([1, 2, 3] as [Int32]).map {
+                "{ name: \(prefix)\($0), host: 127.0.0.1, port: \(cluster.port($0)), id: \($0) }"
+            }
+            .joined(separator: ", ")
         }
         (self.east, self.west) = (try cluster("east-id"), try cluster("west-id"))
+        self.listener = try ClosedPort()
         self.project = try Project([
             "selfheal.yaml": """
             cluster: { name: site, nodes: [{ name: witness1, host: 127.0.0.1, roles: [witness] }] }
@@ -34,8 +39,8 @@ private final class Site {
             security: { speak_for_others: true }
             store: { folder: store }
             monitoring: { interval: 1s, timeout: 900ms, down_after: 1 }
-            http: { listen: "127.0.0.1:0", alertmanager: { token: 0123456789abcdef0123 } }
-            watch: { runbooks: [\(runbooks)], approvers: [role:sre], brake: { ask_after: 100, refuse_after: 100 } }
+            http: { listen: "127.0.0.1:\(self.listener.port)", alertmanager: { open: true } }
+            watch: { runbooks: [\(runbooks)], ask: { from: [role:sre] }, brake: { ask_after: 100, refuse_after: 100 } }
             """,
             "heal.yaml": """
             runbook: heal
@@ -77,10 +82,14 @@ private final class Site {
                   message: >-
                     Switch to ${{ size(steps.look.results.filter(r, r.serving && r.cluster_id == clusters.west.id)) }}
                     brokers, seen by ${{ size(witnesses) }} witness?
-                  on_timeout: deny
-                timeout: 10m
+                  on_timeout: timed_out
+                  timeout: 10m
               - id: note
-                run: { local: true, command: [echo, switched], effect: changes, repeat: safe }
+                run:
+                  local: true
+                  command: [echo, "${{ size(steps.look.results.filter(r, r.cluster_id == clusters.west.id)) }}"]
+                  effect: changes
+                  repeat: safe
                 timeout: 1m
             """,
         ])
@@ -94,8 +103,7 @@ private final class Site {
     func serve() async throws -> (daemon: Running, port: Int) {
         let daemon = try Running(self.project.arguments(["serve"]))
         try await daemon.writes("listening on")
-        let port = daemon.output.firstMatch(of: /port (\d+)/).flatMap { Int($0.1) }
-        return (daemon, try #require(port))
+        return (daemon, Int(self.listener.port))
     }
 
     /// Returns the runs, oldest first, as `heal east`.
@@ -110,8 +118,7 @@ private final class Site {
 
     static func alert(_ labels: String, to port: Int) async throws -> String {
         let body = #"{"alerts":[{"status":"firing","labels":{"alertname":"Slow",\#(labels)}}]}"#
-        let headers = ["Authorization": "Bearer 0123456789abcdef0123"]
-        return try await RawClient.post(port: port, "/alertmanager", body, headers: headers).text
+        return try await RawClient.post(port: port, "/alertmanager", body).text
     }
 }
 
@@ -223,7 +230,7 @@ extension IntegrationTests {
                     parameters: { secondary: west }
                     start: { at: 1m }
                     people: { ada: { roles: sre } }
-                    expect: { outcome: succeeded, notices: [{ says: "Switch to 2 brokers, seen by 1 witness" }] }
+                    expect: { outcome: succeeded, commands: [{ engine: echo 2 }] }
                 """,
                 "switch.test.yaml",
                 in: site.project.directory
@@ -233,7 +240,10 @@ extension IntegrationTests {
             let assumed = try await Selfheal.run("verify", "\(site.project.directory)/switch.yaml")
             let configured = try await site.project.run("verify", "switch.yaml")
             for outcome in [assumed, configured] {
-                #expect(outcome.status == 0 && outcome.output.contains("7 nodes"), "\(outcome)")
+                #expect(
+                    outcome.output.contains("✓ every step can be reached") && outcome.output.contains("7 nodes"),
+                    "\(outcome)"
+                )
             }
         }
     }

@@ -64,13 +64,13 @@ import Testing
     }
 
     @Test(arguments: [
-        ("cluster: { nodes: [{ name: e1, host: other }] }", 504), ("cluster: { name: west }", 585),
-        ("cluster: { name: primary }", 585), ("  east: { id: a }", 585),
+        ("cluster: { nodes: [{ name: e1, host: other }] }", 504), ("cluster: { name: west }", 589),
+        ("cluster: { name: primary }", 589), ("  east: { id: a }", 589),
         ("cluster: { kafka_brokers: [{ name: x, host: e1.example.com }] }", 505),
         ("  label: { kafka: { tls: true } }", 584),
         ("  c: { kafka_brokers: [{ host: a, id: 1 }, { host: b, id: 1 }] }", 506),
     ])
-    func `a clash is refused`(text: String, code: Int) {
+    func `a clash is refused`(text: String, code: UInt16) {
         let loaded = Loaded(Self.pair + text, environment: ["WEST": "hunter2"])
         #expect(loaded.diagnostics.map(\.code) == [Diagnostic.Code(code)])
     }

@@ -271,6 +271,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0582.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0583.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0584.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0589.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0592.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0600.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0601.md" suffix(, 0,)

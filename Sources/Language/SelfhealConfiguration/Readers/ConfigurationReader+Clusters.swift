@@ -125,14 +125,3 @@ extension ConfigurationReader {
         }
     }
 }
-
-extension Diagnostic {
-    static func duplicateCluster(_ name: String, at span: SourceSpan) -> Self {
-        self.error(
-            585,
-            "two clusters are named '\(name)'",
-            at: span,
-            help: "give each its own key and 'name'; the default cluster is named by 'cluster: { name: … }'"
-        )
-    }
-}
