@@ -12,7 +12,9 @@ import Testing
     @Test func `every route refuses every role that lacks its permission`() async throws {
         let actions = Permission.Action.allCases.map(\.rawValue)
         let people = (actions + ["nothing"]).map { "{ name: \($0), roles: [\($0)] }" }.joined(separator: ", ")
-        let site = try Site("people: [\(people)]\nsecurity: { rbac: { permissions: { \(actions.map { "\($0): ['\($0):*']" }.joined(separator: ", ")) } } }")
+        let site = try Site(
+            "people: [\(people)]\nsecurity: { rbac: { permissions: { \(actions.map { "\($0): ['\($0):*']" }.joined(separator: ", ")) } } }"
+        )
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         var tokens: [String: String] = [:]
@@ -24,7 +26,9 @@ import Testing
         for path in paths where !path.name.hasSuffix("openapi.json") {
             for operation in path.value.members ?? [] {
                 let url = path.name.replacing("/api/v1", with: "").replacing(/\{\w+\}/, with: "none")
-                let (body, needed) = (operation.name == "get" ? nil : JSON.object([]), operation.value["x-permission"]?.stringValue)
+                let (body, needed) = (
+                    operation.name == "get" ? nil : JSON.object([]), operation.value["x-permission"]?.stringValue
+                )
                 #expect(needed != nil || url == "/me", "\(url)")
                 for token in [nil, "shl_wrong"] {
                     let answer = try await site.call(url, body, as: token)
@@ -33,7 +37,10 @@ import Testing
                 // The event stream of a reader would not end.
                 for (role, token) in tokens where url != "/events" || role != "read" {
                     let status = try await site.call(url, body, as: token).status
-                    #expect((status == 403) == (needed != nil && needed != role) && status < 500, "\(role) \(url): \(status)")
+                    #expect(
+                        (status == 403) == (needed != nil && needed != role) && status < 500,
+                        "\(role) \(url): \(status)"
+                    )
                 }
             }
         }
@@ -69,7 +76,9 @@ import Testing
         #expect(try await site.project.run("freeze", "--reason", "as before").status == 0)
     }
 
-    @Test func `a token outlives the daemon, is stored only as a digest, and ends when it expires or is revoked`() async throws {
+    @Test func `a token outlives the daemon, is stored only as a digest, and ends when it expires or is revoked`()
+        async throws
+    {
         let site = try Site()
         let token = try await site.token(for: "lin")
         let brief = try await site.project.run("token", "create", "--for", "lin", "--expires", "1ms").output

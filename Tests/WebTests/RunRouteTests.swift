@@ -36,7 +36,9 @@ import Testing
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let (starter, sre) = (try await site.token(for: "oli"), try await site.token(for: "lin"))
-        #expect(try await site.remote("plan", "greet", "--param", "who=a b", as: sre).output.contains("echo 'hello a b'"))
+        #expect(
+            try await site.remote("plan", "greet", "--param", "who=a b", as: sre).output.contains("echo 'hello a b'")
+        )
         let greeted = try await site.remote("run", "greet", "--param", "who=$(id)", as: starter)
         #expect(greeted.status == 0 && greeted.complaint.contains("│ hello $(id)"), "\(greeted)")
         #expect(try await site.remote("freeze", "--reason", "release", as: sre).status == 0)
@@ -73,8 +75,10 @@ import Testing
             ("/runbooks/greet/start", ["parameters": ["whom": "x"]], starter, 400),
             ("/runbooks/greet/start", ["parameters": ["who": "a\nb"]], starter, 400),
             ("/runbooks/greet/start", ["cluster": "other"], starter, 404), ("/runbooks/other/start", [:], starter, 404),
-            ("/freeze", ["reason": "x", "clustr": "shop"], sre, 400), ("/freeze", ["reason": " "], sre, 400), ("/freeze", [1], sre, 400),
-            ("/runs?limit=0", nil, sre, 400), ("/runs?stat=failed", nil, sre, 400), ("/runs/none", nil, sre, 404), ("/nothing", nil, sre, 404),
+            ("/freeze", ["reason": "x", "clustr": "shop"], sre, 400), ("/freeze", ["reason": " "], sre, 400),
+            ("/freeze", [1], sre, 400),
+            ("/runs?limit=0", nil, sre, 400), ("/runs?stat=failed", nil, sre, 400), ("/runs/none", nil, sre, 404),
+            ("/nothing", nil, sre, 404),
             ("/freeze", ["reason": .string(String(repeating: "x", count: 2 << 20))], sre, 413),
         ]
         for (path, body, token, status) in cases {

@@ -107,7 +107,9 @@ final class Site: Sendable {
 
     /// Starts following the event stream, and returns once it is open.
     func events(as token: String) async throws -> Running {
-        let words = ["--silent", "--no-buffer", "--header", "Authorization: Bearer \(token)", "\(self.address)/api/v1/events"]
+        let words = [
+            "--silent", "--no-buffer", "--header", "Authorization: Bearer \(token)", "\(self.address)/api/v1/events",
+        ]
         let stream = try Running(words, program: "/usr/bin/curl")
         try await stream.writes("retry:")
         return stream
@@ -120,7 +122,10 @@ final class Site: Sendable {
         defer { events.signal(SIGKILL) }
         let run = try #require(try await self.call("/runbooks/clean/start", [:], as: starter).json["run"]?.stringValue)
         try await events.writes("waiting_for_approval")
-        return (run, try #require(try await self.call("/runs/\(run)", as: starter).json["gates"]?[0]?["digest"]?.stringValue))
+        return (
+            run,
+            try #require(try await self.call("/runs/\(run)", as: starter).json["gates"]?[0]?["digest"]?.stringValue)
+        )
     }
 
     /// Runs a command as a remote user, without a configuration.

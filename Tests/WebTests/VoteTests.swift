@@ -42,9 +42,13 @@ import Testing
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let run = try await site.runAtGate().run
-        let (ada, lin, max) = (try await site.token(for: "ada"), try await site.token(for: "lin"), try await site.token(for: "max"))
+        let (ada, lin, max) = (
+            try await site.token(for: "ada"), try await site.token(for: "lin"), try await site.token(for: "max")
+        )
         #expect(try await site.remote("approve", run, "--input", "depth=deep", as: max).status == 0)
-        try site.configure(Site.people.replacing("  - { name: max, roles: [sre] }\n", with: "") + "\n" + Site.permissions)
+        try site.configure(
+            Site.people.replacing("  - { name: max, roles: [sre] }\n", with: "") + "\n" + Site.permissions
+        )
         try await daemon.writes("reloaded")
         #expect(try await site.call("/me", as: max).status == 401)
         #expect(try await site.remote("approve", run, as: lin).status == 0)

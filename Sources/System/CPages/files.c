@@ -245,6 +245,12 @@ static const cpages_file files[] = {
 {"runbooks/failover_witnesses.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_witnesses.yaml" suffix(,)
 0}},
+{"runbooks/free_disk_space.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/free_disk_space.test.yaml" suffix(,)
+0}},
+{"runbooks/free_disk_space.yaml", (const unsigned char[]){
+#embed "../../../runbooks/free_disk_space.yaml" suffix(,)
+0}},
 {"runbooks/kraft_quorum_loss.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/kraft_quorum_loss.test.yaml" suffix(,)
 0}},
