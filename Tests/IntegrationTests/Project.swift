@@ -4,7 +4,7 @@
 import Foundation
 
 /// A temporary directory with a configuration and runbooks, for commands that need no host.
-final class Project {
+final class Project: Sendable {
     let directory = "/tmp/selfheal-project-\(UUID().uuidString.prefix(8))"
 
     init(_ files: [String: String]) throws {
