@@ -43,6 +43,19 @@ struct TansuTests {
         #expect(report.id == 111 && report.clusterID == "tansu_cluster" && report.brokers == 1)
     }
 
+    @Test func `a canary creates its topic on a real broker, and is read back`() async throws {
+        let broker = try await TansuBroker(using: self.prober)
+        let endpoint = KafkaEndpoint(address: "127.0.0.1", port: broker.port)
+        let probe = KafkaProbe(endpoint: endpoint, timeout: .seconds(120), now: Self.clock)
+        let canary = KafkaCanary(probe, brokers: [endpoint], topic: "canary", testsFence: false)
+        for offset: Int64 in [0, 1] {
+            let report = await canary.write(using: self.prober)
+            #expect(report.outcome == .accepted && report.attempts.map(\.offset) == [offset], "\(report)")
+        }
+        broker.kill9()
+        #expect(await canary.write(using: self.prober).outcome == .refused)
+    }
+
     @Test func `the partitions of a real broker are counted`() async throws {
         let broker = try await TansuBroker(using: self.prober)
         try await broker.createTopic("orders", partitions: 3)

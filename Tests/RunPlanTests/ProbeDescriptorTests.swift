@@ -37,6 +37,7 @@ import Testing
             let field = try #require(descriptor.fields.first { $0.name == name }, "\(name)")
             switch (fact, field.type) {
             case (.bool, .bool), (.double, .double), (.span, .duration), (.strings, .list(.string)): break
+            case (.moment, .timestamp): break
             case (.int(let number), .int): #expect(field.range.contains(number), "\(name)")
             case (.string(let text), .string): #expect(field.words.isEmpty || field.words.contains(text), "\(name)")
             default: Issue.record("'\(name)' is \(fact), but its type is \(field.type)")

@@ -110,5 +110,16 @@ package struct KafkaRequestReader {
         self.rest = self.rest.dropFirst(count)
     }
 
+    /// Reads an array length, limited to what the remaining bytes can hold.
+    mutating func boundedCount() -> Int {
+        let count = self.count()
+        return min(max(0, count), self.rest.count)
+    }
+
+    mutating func bytes(_ count: Int) -> [UInt8] {
+        defer { self.skip(max(0, count)) }
+        return Array(self.rest.prefix(max(0, count)))
+    }
+
     package var isAtEnd: Bool { self.rest.isEmpty }
 }

@@ -100,7 +100,7 @@ final class KafkaListener: Sendable {
         }
     }
 
-    private static func read(_ count: Int, from connection: Int32) -> [UInt8]? {
+    static func read(_ count: Int, from connection: Int32) -> [UInt8]? {
         guard count > 0 else {
             return []
         }
@@ -109,7 +109,7 @@ final class KafkaListener: Sendable {
         return read == count ? bytes : nil
     }
 
-    private static func write(_ bytes: [UInt8], to connection: Int32) -> Bool {
+    static func write(_ bytes: [UInt8], to connection: Int32) -> Bool {
         var rest = bytes[...]
         while !rest.isEmpty {
             let sent = rest.withUnsafeBytes { send(connection, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }

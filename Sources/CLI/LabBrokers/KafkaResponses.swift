@@ -8,7 +8,7 @@ package struct KafkaResponses: Sendable {
         2: 0...9, 3: 0...12, 9: 0...9, 16: 0...5, 18: 0...4, 32: 1...4, 46: 0...0, 60: 0...1,
     ]
 
-    let scene: ScriptedCluster
+    var scene: ScriptedCluster
     let id: Int32
     let places: [Int32: KafkaListenerAddress]
     let versions: [Int16: ClosedRange<Int16>]
@@ -258,7 +258,7 @@ package struct KafkaResponses: Sendable {
         answer.add(list: own + ["connect-mirror"]) { answer, group in
             answer.add(text: group)
             answer.add(text: group == "connect-mirror" ? "connect" : "consumer")
-            if version >= 4 { answer.add(text: "Stable") }
+            if version >= 4 { answer.add(text: self.scene.emptyGroups.contains(group) ? "Empty" : "Stable") }
             answer.addTags()
         }
         answer.addTags()
@@ -327,6 +327,9 @@ package struct KafkaResponses: Sendable {
         switch moment {
         case -1: return (0, -1, partition.end)
         case -2: return (0, -1, partition.start)
+        case -3:
+            let newest = partition.records.max { $0.time < $1.time }
+            return (0, newest?.time ?? -1, newest?.offset ?? -1)
         default:
             let record = partition.records.first { $0.time >= moment && $0.offset >= partition.start }
             return (partition.hidesTimes ? 43 : 0, record?.time ?? -1, record?.offset ?? -1)
@@ -339,6 +342,7 @@ package struct KafkaCall: Sendable {
     package let api: Int16
     package let version: Int16
     package let number: Int32
+    let client: String
     /// The bytes after the client id.
     package let body: [UInt8]
 
@@ -350,8 +354,8 @@ package struct KafkaCall: Sendable {
         self.api = words.number(Int16.self)
         self.version = words.number(Int16.self)
         self.number = words.number(Int32.self)
-        let client = words.text() ?? ""
-        self.body = Array(bytes.dropFirst(10 + client.utf8.count))
+        self.client = words.text() ?? ""
+        self.body = Array(bytes.dropFirst(10 + self.client.utf8.count))
     }
 
     /// Frames a response.

@@ -6,8 +6,8 @@ internal import Synchronization
 
 /// A stand-in for a Kafka broker.
 ///
-/// It stores no records. It answers metadata requests, and it fails in the ways that Kafka 3.9 fails without a quorum, after a kill
-/// and on a full disk.
+/// It answers metadata requests, and keeps records in a ``RecordStore``. It fails in the ways that Kafka 3.9 fails without a
+/// quorum, after a kill and on a full disk.
 package final class LabBroker: Sendable {
     package typealias Setting = StandInSetting
 
@@ -183,7 +183,7 @@ package final class LabBroker: Sendable {
             // The controller's one event thread is busy with the change until ZooKeeper answers.
             self.waitForQuorum(atMost: nil)
         }
-        return self.isStopped ? nil : self.setting.answers(versions: versions).body(call.api, call.version, call.body)
+        return self.isStopped ? nil : self.setting.respond(to: call, versions: versions)
     }
 
     @discardableResult

@@ -44,6 +44,8 @@ package struct ScriptedCluster: Hashable, Sendable {
     package var minInSync: [String: Int] = [:]
     /// The coordinator and committed offsets of each group.
     package var groups: [String: (coordinator: Int32, commits: [String: [Int32: Int64]])] = [:]
+    /// The groups that have no members.
+    package var emptyGroups: Set<String> = []
 
     package init(alive: [Int32], controller: Int32) {
         self.alive = alive

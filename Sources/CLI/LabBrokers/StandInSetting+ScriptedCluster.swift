@@ -7,8 +7,14 @@ extension StandInSetting {
 
     /// Every partition with its replicas, and the index of the log directory that holds it on each of them.
     var assignments: [(topic: String, index: Int, replicas: [Int32], directory: Int)] {
+        self.assign(Self.topics)
+    }
+
+    private func assign(
+        _ topics: [(name: String, partitions: Int)]
+    ) -> [(topic: String, index: Int, replicas: [Int32], directory: Int)] {
         let brokers = self.places.keys.sorted()
-        return Self.topics.flatMap { topic in
+        return topics.flatMap { topic in
             (0..<topic.partitions).map { index in
                 let replicas = (0..<min(3, brokers.count)).map { brokers[(index + $0) % brokers.count] }
                 return (topic.name, index, replicas, index % max(1, self.logDirectories.count))
@@ -28,7 +34,8 @@ extension StandInSetting {
             scene.controller = self.hall.leader(of: self.voters.keys) ?? -1
             scene.voters = self.voters.keys.sorted().map { ($0, running.contains($0) ? 0 : 60_000) }
         }
-        for (topic, _, replicas, directory) in self.assignments {
+        let created = RecordStore(directory: self.directory).createdTopics
+        for (topic, _, replicas, directory) in self.assign(Self.topics + created) {
             let failed = replicas.filter { view.brokers[$0]?.contains(directory) == true }
             let online = replicas.filter { view.brokers[$0] != nil && !failed.contains($0) }
             var partition = ScriptedCluster.Partition(

@@ -29,7 +29,10 @@ struct Selfheal: AsyncParsableCommand {
                     Init.self, InventoryCommand.self, ConfigCommand.self, DoctorCommand.self, ProbeCommand.self,
                 ]
             ),
-            CommandGroup(name: "Operator", subcommands: [Approve.self, Deny.self, Cancel.self, Settle.self]),
+            CommandGroup(
+                name: "Operator",
+                subcommands: [Approve.self, Deny.self, Cancel.self, Settle.self, KafkaCommand.self]
+            ),
             CommandGroup(name: "Lab", subcommands: [Lab.self]),
         ]
     )

@@ -346,7 +346,10 @@ package final class Engine: Sendable {
             binding: binding,
             dependencies: RunDriver.Dependencies(
                 log: log,
-                commands: GuardedCommands(base: commands, guardRails: guardRails),
+                commands: GuardedCommands(
+                    base: KafkaCommands(base: commands, inventory: binding.inventory),
+                    guardRails: guardRails
+                ),
                 requests: GuardedRequests(base: requests, guardRails: guardRails),
                 probes: probes,
                 messenger: self.messenger,

@@ -31,6 +31,7 @@ extension LiveProbeRunner {
         case .prometheus: await self.askPrometheus(call, in: inventory, timeout)
         case .kubernetes: await self.askKubernetes(call, in: inventory, timeout)
         case .dns: await self.askDNS(call, timeout)
+        case .mirror: await self.askMirror(call, of: node, in: inventory, timeout)
         case .redis: await self.probe(call, on: node, timeout, with: RedisProbe.probe)
         case .postgres: await self.probe(call, on: node, timeout, with: PostgresProbe.probe)
         default: ["problem": .string("the probe '\(call.descriptor)' has no adapter")]

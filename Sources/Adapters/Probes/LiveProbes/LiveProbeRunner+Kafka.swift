@@ -95,7 +95,7 @@ extension LiveProbeRunner {
     }
 
     /// The address of another broker: as the configuration says if it knows the id, else as the broker advertises itself.
-    private static func locate(_ broker: KafkaBroker, in inventory: Inventory, beside node: Node) -> KafkaEndpoint? {
+    static func locate(_ broker: KafkaBroker, in inventory: Inventory, beside node: Node) -> KafkaEndpoint? {
         let known = inventory.nodes.first { other in
             other.id == Int(broker.id) && !Set(other.roles).isDisjoint(with: node.roles)
         }
@@ -104,13 +104,13 @@ extension LiveProbeRunner {
     }
 
     /// The one cluster of the configuration; brokers in several datacenters may be several clusters.
-    private static func clusterID(in inventory: Inventory, beside node: Node) -> String? {
+    static func clusterID(in inventory: Inventory, beside node: Node) -> String? {
         let alike = inventory.nodes.filter { !Set($0.roles).isDisjoint(with: node.roles) }
         let isOne = Set(alike.map(\.datacenter)).count == 1
         return isOne && !inventory.clusterID.isEmpty ? inventory.clusterID : nil
     }
 
-    private static func endpoint(of node: Node, port: String = "broker") -> KafkaEndpoint? {
+    static func endpoint(of node: Node, port: String = "broker") -> KafkaEndpoint? {
         node.port(named: port).flatMap { UInt16(exactly: $0) }.map { KafkaEndpoint(address: node.host, port: $0) }
     }
 }

@@ -269,7 +269,7 @@ struct LeaderLag: Sendable {
         }
     }
 
-    private static func offsets(
+    static func offsets(
         _ moments: [TopicPartition: Int64],
         over connection: inout KafkaConnection
     ) async throws(KafkaProblem) -> [TopicPartition: ListOffsetsRequest.Answer] {

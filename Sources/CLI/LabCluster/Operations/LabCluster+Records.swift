@@ -15,7 +15,7 @@ extension LabCluster {
         guard let client = self.record.client else {
             throw LabError(
                 .badOption,
-                "stand-in brokers store no records; start the lab with 'selfheal lab up --kafka DIR'"
+                "the lab runs its producer only with real brokers; start the lab with 'selfheal lab up --kafka DIR'"
             )
         }
         let path = self.layout.host(client.name).output(.producer)

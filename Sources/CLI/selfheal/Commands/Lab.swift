@@ -14,7 +14,7 @@ struct Lab: AsyncParsableCommand {
         abstract: "Manage a lab on this machine, with real ZooKeeper, real SSH, and real or stand-in Kafka.",
         subcommands: [
             LabUp.self, LabStatusCommand.self, LabBreak.self, LabHeal.self, LabRecords.self, LabDown.self, LabDemo.self,
-            LabStandIn.self,
+            LabStandIn.self, LabMirrorCommand.self, LabProduce.self, LabConsume.self,
         ]
     )
 

@@ -80,9 +80,9 @@ struct LabStandIn: ParsableCommand {
     }
 
     private static func place(_ text: Substring, option: String) throws -> KafkaListenerAddress {
-        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]) else {
+        guard let address = KafkaListenerAddress(text) else {
             throw ValidationError("\(option) needs ADDRESS:PORT")
         }
-        return KafkaListenerAddress(host: String(text[..<colon]), port: port)
+        return address
     }
 }

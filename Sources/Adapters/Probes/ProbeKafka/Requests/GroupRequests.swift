@@ -16,6 +16,8 @@ struct ListGroupsRequest: KafkaRequest {
     struct Reply: Hashable, Sendable {
         var error: KafkaErrorCode
         var groups: [Group]
+        /// The state of each group, such as `Empty`; brokers before Kafka 2.6 report none.
+        var states: [String: String] = [:]
     }
 
     func write(to writer: inout KafkaWriter, version: Int16) {
@@ -26,14 +28,15 @@ struct ListGroupsRequest: KafkaRequest {
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
         if version >= 1 { _ = try reader.readInt32() }  // throttle time
         let error = try reader.readErrorCode()
+        var states: [String: String] = [:]
         let groups = try reader.readList(ofAtLeast: 2) { reader throws(KafkaWireError) in
             let group = Group(id: try reader.readString(), protocolType: try reader.readString())
-            if version >= 4 { try reader.skipString() }  // state
+            if version >= 4 { states[group.id] = try reader.readNullableString() }
             try reader.skipTags()
             return group
         }
         try reader.skipTags()
-        return Reply(error: error, groups: groups)
+        return Reply(error: error, groups: groups, states: states)
     }
 }
 

@@ -13,11 +13,17 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
     package static let unknownTopicOrPartition = Self(rawValue: 3)
     package static let leaderNotAvailable = Self(rawValue: 5)
     package static let notLeaderOrFollower = Self(rawValue: 6)
+    package static let coordinatorLoadInProgress = Self(rawValue: 14)
+    package static let coordinatorNotAvailable = Self(rawValue: 15)
+    package static let notCoordinator = Self(rawValue: 16)
+    package static let unknownMemberID = Self(rawValue: 25)
     package static let topicAuthorizationFailed = Self(rawValue: 29)
     package static let groupAuthorizationFailed = Self(rawValue: 30)
     package static let clusterAuthorizationFailed = Self(rawValue: 31)
     package static let unsupportedVersion = Self(rawValue: 35)
+    package static let topicAlreadyExists = Self(rawValue: 36)
     package static let invalidRequest = Self(rawValue: 42)
+    package static let unsupportedCompressionType = Self(rawValue: 76)
 
     private static let names: [Int16: String] = [
         -1: "UNKNOWN_SERVER_ERROR", 0: "NONE", 1: "OFFSET_OUT_OF_RANGE", 3: "UNKNOWN_TOPIC_OR_PARTITION",
@@ -28,7 +34,10 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
         33: "UNSUPPORTED_SASL_MECHANISM", 34: "ILLEGAL_SASL_STATE", 58: "SASL_AUTHENTICATION_FAILED",
         35: "UNSUPPORTED_VERSION", 41: "NOT_CONTROLLER", 42: "INVALID_REQUEST", 43: "UNSUPPORTED_FOR_MESSAGE_FORMAT",
         56: "KAFKA_STORAGE_ERROR", 69: "GROUP_ID_NOT_FOUND", 72: "LISTENER_NOT_FOUND", 74: "FENCED_LEADER_EPOCH",
-        76: "UNKNOWN_LEADER_EPOCH", 78: "OFFSET_NOT_AVAILABLE", 89: "THROTTLING_QUOTA_EXCEEDED",
+        75: "UNKNOWN_LEADER_EPOCH", 78: "OFFSET_NOT_AVAILABLE", 89: "THROTTLING_QUOTA_EXCEEDED",
+        19: "NOT_ENOUGH_REPLICAS", 20: "NOT_ENOUGH_REPLICAS_AFTER_APPEND", 24: "INVALID_GROUP_ID",
+        25: "UNKNOWN_MEMBER_ID", 27: "REBALANCE_IN_PROGRESS", 36: "TOPIC_ALREADY_EXISTS",
+        38: "INVALID_REPLICATION_FACTOR", 44: "POLICY_VIOLATION", 76: "UNSUPPORTED_COMPRESSION_TYPE",
         114: "MISMATCHED_ENDPOINT_TYPE", 115: "UNSUPPORTED_ENDPOINT_TYPE",
     ]
 

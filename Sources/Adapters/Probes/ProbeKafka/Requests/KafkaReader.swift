@@ -67,6 +67,17 @@ struct KafkaReader {
         throw KafkaWireError(message: "an unterminated variable-length integer")
     }
 
+    /// Reads a zigzag-encoded varint of at most ten bytes, as records use.
+    mutating func readSigned() throws(KafkaWireError) -> Int64 {
+        var value: UInt64 = 0
+        for shift in stride(from: UInt64(0), to: 70, by: 7) {
+            let byte = try self.readNumber(bytes: 1)
+            value |= (byte & 0x7F) << shift
+            if byte & 0x80 == 0 { return Int64(bitPattern: (value >> 1) ^ (0 &- (value & 1))) }
+        }
+        throw KafkaWireError(message: "an unterminated variable-length integer")
+    }
+
     private mutating func readNumber(bytes count: Int) throws(KafkaWireError) -> UInt64 {
         guard self.remaining >= count else {
             throw KafkaWireError(message: "expected \(count) bytes, but only \(self.remaining) are left")
@@ -105,9 +116,12 @@ struct KafkaReader {
     /// A null value is returned as empty.
     mutating func readBytes() throws(KafkaWireError) -> [UInt8] {
         let length = self.isFlexible ? try self.readUnsigned() - 1 : Int(try self.readInt32())
-        guard length != -1 else { return [] }
+        return length == -1 ? [] : try self.read(length)
+    }
+
+    mutating func read(_ count: Int) throws(KafkaWireError) -> [UInt8] {
         let start = self.position
-        try self.skip(length)
+        try self.skip(count)
         return Array(self.bytes[start..<self.position])
     }
 

@@ -1,14 +1,21 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The requests that the probe sends, which only authenticate or read.
+/// The requests that Selfheal sends.
+///
+/// Only `selfheal kafka` sends Produce, OffsetCommit and CreateTopics. Probes only authenticate and read.
 package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
+    case produce = 0
+    case fetch = 1
     case listOffsets = 2
     case metadata = 3
+    case offsetCommit = 8
     case offsetFetch = 9
+    case findCoordinator = 10
     case listGroups = 16
     case saslHandshake = 17
     case apiVersions = 18
+    case createTopics = 19
     case describeConfigs = 32
     case saslAuthenticate = 36
     case listPartitionReassignments = 46
@@ -18,6 +25,10 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     /// The supported versions.
     var versions: ClosedRange<Int16> {
         switch self {
+        case .produce: 3...3
+        case .fetch: 4...4
+        case .offsetCommit, .createTopics: 2...4
+        case .findCoordinator: 1...2
         case .listOffsets: 1...7
         case .metadata: 1...12
         case .offsetFetch: 2...7
@@ -39,7 +50,7 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .metadata: 9
         case .listGroups, .apiVersions: 3
         case .describeConfigs: 4
-        case .saslHandshake: .max
+        case .saslHandshake, .produce, .fetch, .offsetCommit, .findCoordinator, .createTopics: .max
         case .saslAuthenticate: 2
         case .listPartitionReassignments, .describeQuorum, .describeCluster: 0
         }
@@ -48,6 +59,11 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     /// The name for messages.
     var name: String {
         switch self {
+        case .produce: "Produce"
+        case .fetch: "Fetch"
+        case .offsetCommit: "OffsetCommit"
+        case .findCoordinator: "FindCoordinator"
+        case .createTopics: "CreateTopics"
         case .listOffsets: "ListOffsets"
         case .metadata: "Metadata"
         case .offsetFetch: "OffsetFetch"

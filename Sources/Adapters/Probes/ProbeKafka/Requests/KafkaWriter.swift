@@ -45,6 +45,10 @@ struct KafkaWriter {
         self.bytes += bytes
     }
 
+    mutating func write(raw bytes: [UInt8]) {
+        self.bytes += bytes
+    }
+
     mutating func writeList<Element>(_ elements: [Element]?, _ write: (inout KafkaWriter, Element) -> Void) {
         guard let elements else {
             return self.isFlexible ? self.writeUnsigned(0) : self.write(Int32(-1))

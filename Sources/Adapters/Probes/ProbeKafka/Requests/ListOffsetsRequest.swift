@@ -2,9 +2,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// One partition of a topic.
-struct TopicPartition: Hashable, Sendable {
+struct TopicPartition: Hashable, Comparable, Sendable {
     var topic: String
     var partition: Int32
+
+    var text: String { "\(self.topic)-\(self.partition)" }
+
+    static func < (left: Self, right: Self) -> Bool {
+        (left.topic, left.partition) < (right.topic, right.partition)
+    }
 }
 
 /// Requests from a partition leader the first offset at or after a time, or the offset at either end of the log.
@@ -15,6 +21,8 @@ struct ListOffsetsRequest: KafkaRequest {
     static let latest: Int64 = -1
     /// The special timestamp for the oldest offset.
     static let earliest: Int64 = -2
+    /// The special timestamp for the record with the highest timestamp, from version 7.
+    static let newest: Int64 = -3
 
     struct Answer: Hashable, Sendable {
         var partition: TopicPartition

@@ -1,0 +1,212 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import Probes
+
+/// The result of writing canary records.
+package struct CanaryReport: Hashable, Sendable {
+    package enum Outcome: String, Hashable, Sendable {
+        case accepted
+        /// Some writes were accepted and others were not.
+        case partial
+        /// The broker refused the connection, or denied the write.
+        case refused
+        /// The broker did not answer, so it may accept writes from other clients.
+        case unreachable
+        /// Any other error, such as a wrong password, which says nothing about other clients either.
+        case failed
+    }
+
+    package struct Attempt: Hashable, Sendable {
+        package var broker: String
+        package var partition: Int32?
+        package var outcome: Outcome
+        /// The offset of the record, if the broker acknowledged it.
+        package var offset: Int64?
+        package var problem: String?
+    }
+
+    package var attempts: [Attempt]
+
+    package var outcome: Outcome {
+        let outcomes = Set(self.attempts.map(\.outcome))
+        if outcomes == [.accepted] { return .accepted }
+        if outcomes == [.refused] { return .refused }
+        if self.attempts.contains(where: { $0.offset != nil }) { return .partial }
+        return outcomes.contains(.unreachable) ? .unreachable : .failed
+    }
+}
+
+/// Writes one record through each broker that leads a partition of the canary topic, and reads it back.
+package struct KafkaCanary: Sendable {
+    package static let defaultTopic = "selfheal-canary"
+    private static let topicSettings = [
+        (name: "retention.ms", value: "86400000"), (name: "compression.type", value: "uncompressed"),
+    ]
+
+    private let probe: KafkaProbe
+    private let brokers: [KafkaEndpoint]
+    private let topic: String
+    /// Whether a fence is tested: every broker is contacted, and the leader's acknowledgement alone counts as a write.
+    private let testsFence: Bool
+
+    package init(_ probe: KafkaProbe, brokers: [KafkaEndpoint], topic: String, testsFence: Bool) {
+        self.probe = probe
+        self.brokers = brokers
+        self.topic = topic
+        self.testsFence = testsFence
+    }
+
+    package func write(using prober: SocketProber) async -> CanaryReport {
+        let deadline = ContinuousClock.now + self.probe.timeout
+        var attempts: [CanaryReport.Attempt] = []
+        var hasWritten = false
+        var answering: [KafkaEndpoint] = []
+        for (broker, problem) in await self.probe.contact(self.brokers, all: self.testsFence, using: prober) {
+            if let problem {
+                attempts.append(CanaryReport.Attempt(problem))
+                continue
+            }
+            answering.append(broker)
+            guard !hasWritten else { continue }
+            let client = self.probe.client(at: broker, by: deadline, using: prober)
+            do throws(KafkaProblem) {
+                var leaders: Set<Int32?> = []
+                for partition in try await self.partitions(client)
+                where leaders.insert(client.leaders[partition]).inserted {
+                    attempts.append(await self.write(to: partition, client))
+                    hasWritten = true
+                }
+            } catch {
+                attempts.append(CanaryReport.Attempt(error))
+            }
+        }
+        for broker in answering where self.testsFence && !attempts.contains(where: { $0.broker == broker.text }) {
+            attempts.append(await self.testFence(of: self.probe.client(at: broker, by: deadline, using: prober)))
+        }
+        return CanaryReport(attempts: attempts)
+    }
+
+    /// Writes to a broker that leads no partition of the topic, but may lead others.
+    ///
+    /// Kafka checks ACLs before leadership, so only a fenced broker denies the write.
+    private func testFence(of client: KafkaClient) async -> CanaryReport.Attempt {
+        let (broker, partition) = (client.probe.endpoint, TopicPartition(topic: self.topic, partition: 0))
+        do throws(KafkaProblem) {
+            let reply = try await client.ask(self.request(partition, value: Self.uniqueValue()), at: broker)
+            guard reply.error != .notLeaderOrFollower else {
+                throw client.problem(.unexpected("it answers, and does not deny writes"), "write \(partition.text)")
+            }
+            try client.check(reply.error, "write \(partition.text)")
+            return CanaryReport.Attempt(broker: broker.text, partition: 0, outcome: .accepted, offset: reply.offset)
+        } catch {
+            return CanaryReport.Attempt(error)
+        }
+    }
+
+    private static func uniqueValue() -> [UInt8] {
+        Array("selfheal canary \(String(UInt64.random(in: .min ... .max), radix: 16))".utf8)
+    }
+
+    private func request(_ partition: TopicPartition, value: [UInt8]) -> ProduceRequest {
+        ProduceRequest(
+            partition: partition,
+            batch: RecordBatch.encode(key: Array("canary".utf8), value: value, timestamp: self.probe.now),
+            needsAllReplicas: !self.testsFence
+        )
+    }
+
+    /// Returns the topic's partitions, and creates the topic if it does not exist.
+    private func partitions(_ client: KafkaClient) async throws(KafkaProblem) -> [TopicPartition] {
+        let existing = try await client.partitions(of: [self.topic])
+        guard existing.isEmpty else { return existing }
+        let request = CreateTopicRequest(
+            name: self.topic,
+            partitions: Int32(clamping: client.brokers.count),
+            replicas: Int16(min(client.brokers.count, 3)),
+            settings: Self.topicSettings
+        )
+        let controller = client.brokers.first { $0.id == client.controller }.flatMap(self.probe.locate)
+        do throws(KafkaProblem) {
+            let error = try await client.ask(request, at: controller ?? client.probe.endpoint)
+            try client.check(error == .topicAlreadyExists ? .none : error, KafkaAPI.createTopics.name)
+        } catch {
+            // This is not a refused write: the controller may be down, or the user may lack the right to create topics.
+            let text = "\(error); create the topic, or name an existing one with --topic"
+            throw client.problem(.unexpected(text), "create the topic '\(self.topic)'")
+        }
+        var attempts = 0
+        while true {
+            do throws(KafkaProblem) {
+                let created = try await client.partitions(of: [self.topic])
+                try client.check(created.isEmpty ? .unknownTopicOrPartition : .none, "the topic '\(self.topic)'")
+                for partition in created { _ = try client.leader(of: partition) }
+                return created
+            } catch {
+                guard await client.pause(after: error, attempts: &attempts) else { throw error }
+            }
+        }
+    }
+
+    private func write(to partition: TopicPartition, _ client: KafkaClient) async -> CanaryReport.Attempt {
+        let value = Self.uniqueValue()
+        var written: Int64?
+        do throws(KafkaProblem) {
+            let (leader, offset) = try await self.send(self.request(partition, value: value), client)
+            written = offset
+            if !self.testsFence {
+                guard try await client.records(of: partition, offset..<offset + 1).first?.value == value else {
+                    let text = "the record at offset \(offset) is not the one that was written"
+                    throw client.problem(.unexpected(text), "read \(partition.text)", at: leader)
+                }
+            }
+            return CanaryReport.Attempt(
+                broker: leader.text,
+                partition: partition.partition,
+                outcome: .accepted,
+                offset: offset
+            )
+        } catch {
+            var attempt = CanaryReport.Attempt(error)
+            (attempt.partition, attempt.offset) = (partition.partition, written)
+            // Another broker has answered, so one closed port does not mean that the cluster refuses writes.
+            if written != nil || !self.testsFence && error.reason == .connection(.refused) { attempt.outcome = .failed }
+            return attempt
+        }
+    }
+
+    /// Sends the record, and repeats it only after an error that shows that it was not written.
+    private func send(
+        _ request: ProduceRequest,
+        _ client: KafkaClient
+    ) async throws(KafkaProblem) -> (leader: KafkaEndpoint, offset: Int64) {
+        let action = "write \(request.partition.text)"
+        var attempts = 0
+        while true {
+            do throws(KafkaProblem) {
+                if attempts > 0 { _ = try await client.partitions(of: [self.topic]) }
+                let leader = try client.leader(of: request.partition)
+                let reply = try await client.ask(request, at: leader)
+                try client.check(reply.error, action, at: leader)
+                guard (0..<Int64.max).contains(reply.offset) else {
+                    throw client.problem(.malformed("the offset \(reply.offset)"), action, at: leader)
+                }
+                return (leader, reply.offset)
+            } catch {
+                guard await client.pause(after: error, attempts: &attempts) else { throw error }
+            }
+        }
+    }
+}
+
+extension CanaryReport.Attempt {
+    fileprivate init(_ problem: KafkaProblem) {
+        let outcome: CanaryReport.Outcome =
+            switch problem.reason {
+            case .connection(.refused), .refused(.topicAuthorizationFailed): .refused
+            case .connection: .unreachable
+            default: .failed
+            }
+        self.init(broker: problem.peer, outcome: outcome, problem: problem.description)
+    }
+}

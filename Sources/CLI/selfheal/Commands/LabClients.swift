@@ -1,0 +1,103 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import LabBrokers
+
+/// The process that stands in for MirrorMaker 2 in a lab; it ends on SIGTERM.
+struct LabMirrorCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mirror",
+        abstract: "Copy one cluster of stand-in brokers to another, as MirrorMaker 2 does.",
+        shouldDisplay: false
+    )
+
+    @Option(help: "A broker of the cluster to copy from, as ALIAS=ADDRESS:PORT.")
+    var source: String
+
+    @Option(help: "A broker of the cluster to copy to, as ALIAS=ADDRESS:PORT.")
+    var target: String
+
+    @Flag(help: "Keep the names of topics, as IdentityReplicationPolicy does.")
+    var identity = false
+
+    @Option(help: "The milliseconds between passes.")
+    var interval: UInt16 = 1_000
+
+    func run() throws {
+        let mirror = LabMirror(
+            source: try Self.cluster(self.source, option: "--source"),
+            target: try Self.cluster(self.target, option: "--target"),
+            keepsNames: self.identity
+        )
+        LabWorkload.loop(everyMilliseconds: Int(self.interval), report: report) {
+            try mirror.copy()
+        }
+    }
+
+    private static func cluster(_ text: String, option: String) throws -> (String, KafkaListenerAddress) {
+        let words = text.split(separator: "=", maxSplits: 1)
+        guard words.count == 2, let address = KafkaListenerAddress(words[1]) else {
+            throw ValidationError("\(option) needs ALIAS=ADDRESS:PORT")
+        }
+        return (String(words[0]), address)
+    }
+}
+
+struct LabWorkloadOptions: ParsableArguments {
+    @Option(help: "A file with a broker's ADDRESS:PORT, which is read again before each step.")
+    var bootstrapFile: String
+
+    @Option(help: "The file to which a line is appended for each record.")
+    var log: String
+
+    @Option(help: "The topic.")
+    var topic = "orders"
+
+    @Option(help: "The milliseconds between steps.")
+    var interval: UInt16 = 50
+
+    func run(_ step: (LabWorkload) throws -> Void) throws {
+        let workload = try LabWorkload(bootstrapFile: self.bootstrapFile, log: self.log, topic: self.topic)
+        LabWorkload.loop(everyMilliseconds: Int(self.interval), report: report) {
+            try step(workload)
+        }
+    }
+}
+
+/// A producer for stand-in brokers; it ends on SIGTERM.
+struct LabProduce: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "produce",
+        abstract: "Write numbered records, and log those that are acknowledged.",
+        shouldDisplay: false
+    )
+
+    @OptionGroup var options: LabWorkloadOptions
+
+    func run() throws {
+        try self.options.run { try $0.produce() }
+    }
+}
+
+/// A consumer for stand-in brokers; it ends on SIGTERM.
+struct LabConsume: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "consume",
+        abstract: "Read a topic and its mirrored copies, and log each record.",
+        shouldDisplay: false
+    )
+
+    @OptionGroup var options: LabWorkloadOptions
+
+    @Option(help: "The consumer group.")
+    var group = "billing"
+
+    func run() throws {
+        try self.options.run { try $0.consume(as: self.group) }
+    }
+}
+
+private func report(_ failure: String) {
+    Terminal.printMessage(failure)
+}

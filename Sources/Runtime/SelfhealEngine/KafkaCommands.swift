@@ -1,0 +1,79 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Glibc
+import RunCore
+import RunPlan
+import RunPorts
+import RunVocabulary
+
+/// The interface between the engine and a `selfheal kafka` command that it runs.
+package enum KafkaCommandHandover {
+    /// The flag that makes the command read an inventory from its standard input, in place of the configuration.
+    package static let flag = "inventory-from-stdin"
+}
+
+/// Runs a local `selfheal kafka …` command with the engine's own program, the run's inventory and the Kafka password.
+///
+/// The command cannot load the configuration: the file may have changed since the run started, and local commands do
+/// not inherit the variables that it refers to.
+struct KafkaCommands: CommandRunner {
+    let base: any CommandRunner
+    let inventory: Inventory
+
+    func run(
+        _ act: Action,
+        on node: Node?,
+        onOutput: @escaping @Sendable (CommandOutput) -> Void
+    ) async -> CommandReport {
+        do {
+            return await self.base.run(try self.complete(act), on: node, onOutput: onOutput)
+        } catch {
+            return CommandReport(.notSent(reason: "the inventory cannot be passed to the command: \(error)"))
+        }
+    }
+
+    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
+        await self.base.inquire((try? self.complete(act)) ?? act, on: node)
+    }
+
+    func stop(_ effect: EffectID) async {
+        await self.base.stop(effect)
+    }
+
+    private func complete(_ act: Action) throws -> Action {
+        guard act.target == nil, case .arguments(let words) = act.command, words.starts(with: ["selfheal", "kafka"]),
+            words.count > 2
+        else {
+            return act
+        }
+        var inventory = self.inventory
+        inventory.nodes = inventory.nodes.filter { $0.has(.kafkaBroker) }.map { broker in
+            var broker = broker
+            (broker.ssh, broker.services, broker.monitor, broker.monitors) = (nil, [], nil, nil)
+            return broker
+        }
+        var act = act
+        act.command = .arguments(
+            [Self.program, words[1], words[2], "--\(KafkaCommandHandover.flag)"] + words.dropFirst(3)
+        )
+        act.setting.input = Action.Variable(name: "", value: try JSONEncoding.encode(inventory).text)
+        if case .variable(let name) = inventory.kafka?.login?.password, let value = getenv(name) {
+            act.setting.environment.append(Action.Variable(name: name, value: String(cString: value)))
+            act.holdsSecrets = true
+        }
+        return act
+    }
+
+    /// The path of this program, which after an upgrade holds the new version.
+    private static var program: String {
+        var buffer = [CChar](repeating: 0, count: Int(PATH_MAX))
+        let count = readlink("/proc/self/exe", &buffer, buffer.count - 1)
+        guard count > 0 else {
+            return "selfheal"
+        }
+        let path = String(decoding: buffer.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let replaced = " (deleted)"
+        return path.hasSuffix(replaced) ? String(path.dropLast(replaced.count)) : path
+    }
+}
