@@ -31,7 +31,10 @@ struct Selfheal: AsyncParsableCommand {
             ),
             CommandGroup(
                 name: "Operator",
-                subcommands: [Approve.self, Deny.self, Cancel.self, Settle.self, TokenCommand.self, LoginLink.self]
+                subcommands: [
+                    Approve.self, Deny.self, Cancel.self, Settle.self, KafkaCommand.self, TokenCommand.self,
+                    LoginLink.self,
+                ]
             ),
             CommandGroup(name: "Lab", subcommands: [Lab.self]),
         ]

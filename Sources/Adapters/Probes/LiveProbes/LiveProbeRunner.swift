@@ -73,7 +73,10 @@ package struct LiveProbeRunner: ProbeRunner {
             guard let node = inventory[target]?.becoming(order.become) else {
                 return ["problem": .string("\(target) is not in the inventory")]
             }
-            let inventory = inventory.cluster(of: node)
+            // The mirror probe also asks a broker of the source cluster.
+            let spansClusters =
+                if case .generic(let call) = order.question { call.descriptor == .mirror } else { false }
+            let inventory = spansClusters ? inventory : inventory.cluster(of: node)
             if case .kafka(let questions) = order.question {
                 return await self.askKafka(questions, of: node, in: inventory, order.timeout)
             }
