@@ -27,7 +27,7 @@ import Testing
             for operation in path.value.members ?? [] {
                 let url = path.name.replacing("/api/v1", with: "").replacing(/\{\w+\}/, with: "none")
                 let (body, needed) = (
-                    operation.name == "get" ? nil : JSON.object([]), operation.value["x-permission"]?.stringValue
+                    operation.name == "get" ? JSON?.none : JSON.object([]), operation.value["x-permission"]?.stringValue
                 )
                 #expect(needed != nil || url == "/me", "\(url)")
                 for token in [nil, "shl_wrong"] {
