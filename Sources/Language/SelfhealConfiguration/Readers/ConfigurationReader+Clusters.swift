@@ -24,7 +24,7 @@ extension ConfigurationReader {
     func clusters(_ root: inout MappingReader, missing help: String) -> [Inventory]? {
         let access = root.take("ssh").flatMap(self.defaultAccess) ?? DefaultAccess()
         let pairs = root.named("clusters", "a mapping of names to clusters") ?? []
-        let isOptional = root.pair("cluster") == nil && pairs.contains { Self.listsNodes($0.value) }
+        let isOptional = root.pair("cluster") == nil && root.pair("clusters") != nil
         let main =
             isOptional
             ? Inventory(clusterName: Self.implicitName, clusterID: "", nodes: [], services: [])
