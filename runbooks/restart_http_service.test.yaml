@@ -49,4 +49,4 @@ cases:
 
   - case: a node without the role is refused
     parameters: { node: db1 }
-    expect: { outcome: failed, path: [which_node, look, tell_failure], commands: [] }
+    expect: { outcome: failed, path: [look, tell_failure], commands: [] }

@@ -18,6 +18,7 @@ settings:
 
 targets:
   web: { role: web }
+  chosen: { role: web, nodes: ["${{ parameters.node }}"] }
 
 triggers:
   - condition: web.exists_one(n, n.health == 'down')   # several at once usually have a common cause, such as a database
@@ -36,8 +37,6 @@ properties:
   - possible: { ends: succeeded }
 
 steps:
-  - id: which_node
-    set: { chosen: "web.filter(n, n.name == parameters.node)" }
   - id: look
     probe: { targets: chosen, expect_targets: 1, http: { port: main, path: "${{ settings.web_health_path }}" } }
     timeout: 10s

@@ -66,7 +66,10 @@ import Testing
         try run.start()
         #expect(run.acts.first?.command == .arguments(["echo", "a b; b1", ""]))
         run = try self.run("run: { targets: brokers, command: [echo, \"${{ target.id }}\"], effect: reads }")
-        #expect(try run.start() == ["finish failed: b1: a value in the command could not be determined"])
+        #expect(
+            try run.start().first?.hasPrefix("finish failed: b1: a value in the command could not be determined: ")
+                == true
+        )
     }
 
     @Test func `a script gets its values through the environment`() throws {

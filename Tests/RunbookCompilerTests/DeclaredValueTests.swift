@@ -43,6 +43,7 @@ import Testing
     @Test func `declarations are checked`() {
         expectProblems([211], in: Self.measure("mode: { type: ❶enum❶ }"))
         expectProblems([212], in: Self.measure("mode: { type: int, values: [❶1❶] }"))
+        expectProblems([211], in: Self.ask("one: { type: enum, values: ❶steps.look.outputs.names❶ }"))
         expectProblems([210], in: Self.ask("limit: { type: int, default: ❶many❶ }"))
         expectProblems([234], in: Self.ask("one: { type: enum, values: [a], values_from: ❶cluster.name.split('-')❶ }"))
         expectProblems(

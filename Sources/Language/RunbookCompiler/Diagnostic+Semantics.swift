@@ -201,6 +201,15 @@ extension Diagnostic {
         self.error(211, "\(what) '\(name)' has no values to choose from", at: span, help: "add 'values: [one, two]'")
     }
 
+    static func expressionAsChoice(_ text: String, at span: SourceSpan) -> Self {
+        self.error(
+            211,
+            "'values' lists texts, but '\(text)' is an expression",
+            at: span,
+            help: "write 'values_from:' to compute the choices"
+        )
+    }
+
     static func valuesWithoutEnum(_ what: String, _ name: String, at span: SourceSpan) -> Self {
         self.error(212, "\(what) '\(name)' has 'values' but is not an enum", at: span, help: "write 'type: enum'")
     }

@@ -53,13 +53,16 @@ package struct QuestionInput: Hashable, Sendable, Codable {
     package var name: String
     /// Describes the valid values, such as `a whole number`.
     package var expectation: String
+    /// The choices of an enum.
+    package var values: [String]
     package var defaultText: String?
     /// The value of the earlier approvals, which later ones must repeat.
     package var agreedText: String?
 
-    package init(name: String, expectation: String, defaultText: String?, agreedText: String?) {
+    package init(name: String, expectation: String, values: [String], defaultText: String?, agreedText: String?) {
         self.name = name
         self.expectation = expectation
+        self.values = values
         self.defaultText = defaultText
         self.agreedText = agreedText
     }

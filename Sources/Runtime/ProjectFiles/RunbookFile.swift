@@ -197,7 +197,8 @@ extension Diagnostic {
             severity: .error,
             message: "'\(path)' cannot be read: \(reason)",
             span: .wholeFile(path),
-            help: "give the path of a runbook file"
+            help: (try? RunbookLibrary.bytes(of: path)) == nil
+                ? "give the path of a runbook file" : "write 'builtin:\(path)' for the built-in runbook"
         )
     }
 }

@@ -106,6 +106,9 @@ final class KnownHostsCache: Sendable {
     }
 
     private static func unusable(_ path: String, _ host: SSHHost, _ what: String) -> SSHError {
-        SSHError(.knownHostsUnusable, "the known-hosts file '\(path)' for \(host.label) \(what); nothing was sent")
+        SSHError(
+            .knownHostsUnusable,
+            "the known-hosts file '\(path)' for \(host.label) \(what), so nothing was sent; check 'known_hosts', or pin the hosts' keys with 'selfheal inventory scan-keys'"
+        )
     }
 }

@@ -53,6 +53,11 @@ extension Simulation {
             inputs[input.name] =
                 own[input.name] ?? agreed[input.name] ?? input.defaultText ?? self.assume(input, of: person, at: gate)
         }
+        do throws(InputProblem) {
+            _ = try gate.values(of: inputs)
+        } catch {
+            self.assumptions.append("the approval of \(person.name) does not count: \(error.message)")
+        }
         return inputs
     }
 

@@ -363,7 +363,7 @@ extension PropertyRules {
             : "the state of \(unknown.map(\.text).joined(separator: ", ")) was unknown"
         let text =
             "\(act.summary) on \(target) leaves \(left) voters known to be serving, but the quorum is "
-            + "\(needed) (\(seen))"
+            + "\(needed) (\(seen))\(unknown.isEmpty ? "" : "; check the other voters with 'require'")"
         return [Finding(property: .quorumIsNotBrokenByUs, text: text)]
     }
 }

@@ -80,6 +80,10 @@ extension VerificationReport {
         if !self.quorums.isEmpty {
             lines.insert("quorums   \(self.quorums.joined(separator: ", "))", at: 1)
         }
+        if !self.hasQuorum, !self.hasBrokers, self.nodes > 0 {
+            let advice = "if a role's nodes vote, pass '--config FILE' or write 'assume: { quorums: [ROLE] }'"
+            lines.insert("quorums   none, so no quorum was checked; \(advice)", at: 1)
+        }
         if !self.values.isEmpty {
             lines.insert("given     \(self.values.joined(separator: ", "))", at: 1)
         }

@@ -48,6 +48,8 @@ package struct VerificationReport: Sendable {
     /// Empty if the search was incomplete.
     package var untried: [String]
     let hasBrokers: Bool
+    /// Whether the model has ZooKeeper members, controllers or a declared quorum.
+    let hasQuorum: Bool
     /// The roles that were verified as quorums, besides the built-in ones.
     let quorums: [String]
     /// The steps that the search did not exercise and that are not excused.
@@ -60,6 +62,9 @@ package struct VerificationReport: Sendable {
         self.nodes = verification.binding.inventory.nodes.count
         self.assumptions = verification.assumptions
         self.hasBrokers = !verification.rules.brokers.isEmpty
+        self.hasQuorum =
+            !(verification.rules.members + verification.rules.controllers).isEmpty
+            || !verification.rules.declaredQuorums.isEmpty
         self.quorums = verification.rules.declaredQuorums.map(\.role)
         let time = TimeBound(of: verification, exploration)
         self.worst = time.longest

@@ -194,6 +194,7 @@ extension ValueField {
         QuestionInput(
             name: self.name,
             expectation: self.expectation,
+            values: self.values,
             defaultText: self.defaultText,
             agreedText: self.agreed
         )

@@ -16,7 +16,8 @@ extension [QuestionInput] {
                 guard let line = await ask(prompt) else {
                     return nil
                 }
-                values[input.name] = line.isEmpty ? input.defaultText : line
+                let isChoice = input.values.isEmpty || input.values.contains(line)
+                values[input.name] = line.isEmpty ? input.defaultText : isChoice ? line : nil
             }
         }
         return values

@@ -129,6 +129,7 @@ struct TerminalApprovals {
             let question = QuestionInput(
                 name: input.name,
                 expectation: input.type.expectation,
+                values: input.type.values,
                 defaultText: input.defaultText,
                 agreedText: nil
             )

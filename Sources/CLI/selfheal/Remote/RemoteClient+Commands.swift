@@ -5,6 +5,7 @@ import ArgumentParser
 import ControlAPI
 import RunReports
 import RunVocabulary
+import RunbookLanguage
 import WebAPI
 
 /// The commands that read or follow runs through the API; with `--format json` they print its answer.
@@ -70,7 +71,7 @@ extension RemoteClient {
     }
 
     func printPlan(of runbook: String, _ options: RunOptions, _ format: OutputFormat) async throws {
-        let plan: PlanOutline = try await self.post(["runbooks", runbook, "plan"], options)
+        let plan: PlanOutline = try await self.post(["runbooks", Self.name(of: runbook), "plan"], options)
         guard format == .text else {
             return Terminal.output(try JSONEncoding.encode(plan).prettyText)
         }
@@ -89,7 +90,7 @@ extension RemoteClient {
 
     /// Starts a run and follows it to its end; the run continues if this command is interrupted.
     func run(_ runbook: String, _ options: RunOptions, isQuiet: Bool) async throws {
-        var entry: RunEntry = try await self.post(["runbooks", runbook, "start"], options)
+        var entry: RunEntry = try await self.post(["runbooks", Self.name(of: runbook), "start"], options)
         Terminal.printMessage("run \(entry.run): \(entry.runbook); it continues without this terminal")
         var shown = 0
         while true {
@@ -112,6 +113,11 @@ extension RemoteClient {
         guard [.succeeded, .notNeeded].contains(outcome) else {
             throw ExitCode.negativeResult
         }
+    }
+
+    /// The daemon knows a built-in runbook by its name alone.
+    private static func name(of runbook: String) -> String {
+        BuiltinPath.name(in: runbook) ?? runbook
     }
 
     /// Returns the open gate with this step, or the only one.

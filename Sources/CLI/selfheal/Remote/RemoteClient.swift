@@ -121,7 +121,8 @@ struct RemoteClient {
             )
             throw ExitCode.weFailed
         }
-        Terminal.printMessage(problem.detail.printableLines)
+        let rejection = "the daemon does not accept this token; 'selfheal token create' on its machine makes a new one"
+        Terminal.printMessage(problem.status == 401 ? rejection : problem.detail.printableLines)
         throw problem.status == 400
             ? ExitCode.askedWrongly : problem.status < 500 ? ExitCode.negativeResult : ExitCode.weFailed
     }

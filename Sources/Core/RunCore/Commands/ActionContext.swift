@@ -59,13 +59,15 @@ extension ActionRendering {
         var setting = Action.Setting(become: self.become(action, on: target, context))
         for template in action.environment ?? [] {
             guard let variable = context.variable(template.name, template.value, with: extra) else {
-                return .refused(context.undetermined("the value of '\(template.name)'"))
+                return .refused(
+                    context.undetermined("the value of '\(template.name)'", in: [template.value], with: extra)
+                )
             }
             setting.environment.append(variable)
         }
         if let template = action.directory {
             guard let directory = context.exactText(of: template, with: extra) else {
-                return .refused(context.undetermined("the directory"))
+                return .refused(context.undetermined("the directory", in: [template], with: extra))
             }
             guard directory.hasPrefix("/") else {
                 return .refused("the directory '\(directory)' is not an absolute path")
@@ -74,7 +76,7 @@ extension ActionRendering {
         }
         if let template = action.input {
             guard let input = context.variable("stdin", template, with: extra) else {
-                return .refused(context.undetermined("the standard input"))
+                return .refused(context.undetermined("the standard input", in: [template], with: extra))
             }
             setting.input = input
         }

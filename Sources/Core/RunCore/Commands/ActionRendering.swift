@@ -21,19 +21,19 @@ package enum ActionRendering {
 
     static func render(_ action: RequestAction, _ context: RunContext) -> ActionRendering {
         guard let url = context.exactText(of: action.url) else {
-            return .refused(context.undetermined("the address"))
+            return .refused(context.undetermined("the address", in: [action.url]))
         }
         var headers: [Action.Variable] = []
         for header in action.headers {
             guard let variable = context.variable(header.name, header.value) else {
-                return .refused(context.undetermined("the header '\(header.name)'"))
+                return .refused(context.undetermined("the header '\(header.name)'", in: [header.value]))
             }
             headers.append(variable)
         }
         var body: Action.Variable?
         if let template = action.body {
             guard let variable = context.variable("body", template) else {
-                return .refused(context.undetermined("the body"))
+                return .refused(context.undetermined("the body", in: [template]))
             }
             body = variable
         }
@@ -61,14 +61,16 @@ package enum ActionRendering {
         case .command(let templates):
             let words = templates.compactMap { context.exactText(of: $0, with: extra) }
             guard words.count == templates.count else {
-                return .refused(context.undetermined("a value in the command"))
+                return .refused(context.undetermined("a value in the command", in: templates, with: extra))
             }
             return .command(.arguments(words), summary: words.joined(separator: " "))
         case .script(let text, let templates):
             var environment: [Action.Variable] = []
             for template in templates {
                 guard let variable = context.variable(template.name, template.value, with: extra) else {
-                    return .refused(context.undetermined("the value of '\(template.name)'"))
+                    return .refused(
+                        context.undetermined("the value of '\(template.name)'", in: [template.value], with: extra)
+                    )
                 }
                 environment.append(variable)
             }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunPlan
 
 /// Selects the wording of reasons that an approval message can show through `run.reason` or `problem`.
@@ -15,5 +16,13 @@ extension RunContext {
     /// Says that a value is unknown.
     func undetermined(_ subject: String) -> String {
         "\(subject) \(self.wording("could not be determined", firstRelease: "cannot be told"))"
+    }
+
+    /// Says that a text could not be rendered, and names its first unknown value with the reason.
+    func undetermined(_ subject: String, in templates: [Template], with extra: NamedValues = [:]) -> String {
+        let causes = templates.flatMap(\.cel.interpolations).lazy.compactMap { part in
+            self.evaluate(part.expression, with: extra).uncertainty.map { ": \($0)" }
+        }
+        return self.undetermined(subject) + self.wording(causes.first ?? "", firstRelease: "")
     }
 }

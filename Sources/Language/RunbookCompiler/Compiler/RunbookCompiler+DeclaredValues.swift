@@ -37,6 +37,9 @@ extension RunbookCompiler {
                 .keyWithoutEffect("values_from", verb: "values", at: expression.span, help: "remove one of them")
             )
         }
+        if let value = syntax.values.first, syntax.values.count == 1, Self.isExpression(value.value, in: scope) {
+            self.report(.expressionAsChoice(value.value, at: value.span))
+        }
         let lacksValues = type.kind == .choice && type.values.isEmpty
         if let given = syntax.defaultValue, !lacksValues, type.fact(given.value) == nil {
             self.report(.badDefault(name, expected: type.expectation, at: given.span))
@@ -46,6 +49,12 @@ extension RunbookCompiler {
         input.defaultText = syntax.defaultValue?.value
         input.description = syntax.description
         return input
+    }
+
+    /// Whether a text selects a field of a name that is in scope.
+    private static func isExpression(_ text: String, in scope: RegionScope) -> Bool {
+        let root = String(text.prefix { $0 != "." })
+        return root != text && (root == "steps" || scope.types.type(of: root) != nil)
     }
 
     private mutating func type(of syntax: DeclaredValueSyntax, _ what: String) -> DeclaredType? {

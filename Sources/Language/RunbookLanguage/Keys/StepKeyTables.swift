@@ -38,7 +38,7 @@ extension KeyTable {
         Key("call", .table(.call), "Runs another runbook as one step."),
         Key(
             "set",
-            ValueType.map(.expression, keys: .runbookIdentifier).with(["minProperties": 1]).named("set"),
+            ValueType.map(.expression, keys: .runbookIdentifier).named("set"),
             "Sets variables for later steps."
         ),
         Key(

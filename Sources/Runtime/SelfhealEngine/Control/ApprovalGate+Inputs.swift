@@ -14,6 +14,7 @@ extension ApprovalGate {
             QuestionInput(
                 name: $0.name,
                 expectation: $0.type.expectation,
+                values: $0.type.values,
                 defaultText: $0.defaultText,
                 agreedText: agreed[$0.name]
             )

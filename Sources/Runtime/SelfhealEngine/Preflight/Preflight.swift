@@ -198,7 +198,8 @@ package struct Preflight {
             on: step,
             where: { $0.port(named: port).flatMap(UInt16.init(exactly:)) == nil },
             { "there is no port '\(port)' on \($0)" },
-            "available ports: \(known.isEmpty ? "none" : known); you can also use a number up to 65535",
+            (port == "main" ? "give the node a 'port:'; " : "")
+                + "available ports: \(known.isEmpty ? "none" : known); you can also use a number up to 65535",
             word: port
         )
     }
