@@ -54,6 +54,11 @@ package struct Principal: Hashable, Sendable {
         permissions: []
     )
 
+    /// Whether the caller came over the network.
+    package var isRemote: Bool {
+        if case .unixUser = self.authentication { false } else { true }
+    }
+
     /// Whether the caller may perform the action on this resource, or on some resource for `nil`.
     package func may(_ action: Permission.Action, on resource: String?) -> Bool {
         self.permissions.contains { $0.allows(action, on: resource) }

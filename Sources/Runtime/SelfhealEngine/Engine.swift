@@ -58,6 +58,7 @@ package final class Engine: Sendable {
     let credentials: CredentialService
     let keyedStarts: KeyedStarts
     let changeFeed = ChangeFeed()
+    let votes = VoteQueue()
     /// The recent and in-progress changes of all runs.
     private let ledger = SharedLedger()
     private let encodingCache = EncodingCache()

@@ -19,14 +19,12 @@ extension Engine: ControlAPI {
     ) async throws(ControlFailure) -> ControlResult {
         do {
             let run = try await self.findRun(request.run)
-            let operators = OperatorService(configuration: self.configuration)
-            let result: ControlResult
-            do {
-                result = try await operators.perform(request, as: principal, on: self.reach(run))
-            } catch let error as StoreError where error.isSequenceConflict {
-                // The run was resumed in the meantime, so the request now goes to its driver.
-                result = try await operators.perform(request, as: principal, on: self.reach(run))
-            }
+            let result =
+                if case .vote = request {
+                    try await self.votes.takingTurn(in: run) { try await self.apply(request, as: principal, to: run) }
+                } else {
+                    try await self.apply(request, as: principal, to: run)
+                }
             if case .settled = result, self.handle(of: run) == nil, await !self.hasLeftDoubt(run) {
                 for monitor in self.watch.withLock({ $0 }).values {
                     monitor.settled(run)
@@ -35,6 +33,17 @@ extension Engine: ControlAPI {
             return result
         } catch {
             throw ControlFailure(describing: error)
+        }
+    }
+
+    private func apply(_ request: OperatorRequest, as principal: Principal, to run: RunID) async throws -> ControlResult
+    {
+        let operators = OperatorService(configuration: self.configuration)
+        do {
+            return try await operators.perform(request, as: principal, on: self.reach(run))
+        } catch let error as StoreError where error.isSequenceConflict {
+            // The run was resumed in the meantime, so the request now goes to its driver.
+            return try await operators.perform(request, as: principal, on: self.reach(run))
         }
     }
 

@@ -87,6 +87,10 @@ extension Engine {
                     "the watched runbooks are listed under 'watch: { runbooks: […], manual: […] }' in the configuration"
             )
         }
+        // The engine would read any file or variable that the caller names.
+        guard principal.isPrivileged || (order.secrets ?? [:]).isEmpty else {
+            throw ControlFailure(.forbidden, "only the engine's user may start a runbook that has secret parameters")
+        }
         if let mismatch = order.mismatch {
             throw ControlFailure(.invalid, mismatch)
         }

@@ -58,7 +58,14 @@ package struct OperatorService: Sendable {
             )
         case .vote(_, let step, let decision, let digest, let comment, let other, let inputs):
             let (name, roles) = try self.voter(principal, speakingFor: other)
-            let cast = Cast(name: name, roles: roles, decision: decision, comment: comment, inputs: inputs)
+            let cast = Cast(
+                name: name,
+                roles: roles,
+                decision: decision,
+                comment: comment,
+                inputs: inputs,
+                isRemote: principal.isRemote
+            )
             return try await self.vote(cast, at: GateChoice(step: step, digest: digest), of: run)
         case .cancel(_, let because):
             try principal.requireOperator()
@@ -83,7 +90,7 @@ package struct OperatorService: Sendable {
             try principal.requireListed()
             return (principal.name, principal.roles)
         }
-        guard self.configuration.allowsSpeakingForOthers, case .unixUser = principal.authentication else {
+        guard self.configuration.allowsSpeakingForOthers, !principal.isRemote else {
             throw ControlFailure(
                 .forbidden,
                 "acting as another person needs 'security.speak_for_others', which is meant only for the lab"
@@ -102,6 +109,7 @@ package struct OperatorService: Sendable {
         let decision: OperatorRequest.VoteDecision
         let comment: String
         let inputs: [String: String]
+        let isRemote: Bool
     }
 
     private func vote(_ cast: Cast, at choice: GateChoice, of run: any ReachableRun) async throws -> ControlResult {
@@ -129,6 +137,10 @@ package struct OperatorService: Sendable {
         )
         draft.voided = voided
         let vote = draft
+        // Remote callers must not be able to lengthen a journal at will.
+        if cast.isRemote, let refusal = open.refusal(of: vote) {
+            throw ControlFailure(.conflict, "the vote of \(vote.person) does not count: \(refusal.rawValue)")
+        }
         let forecast = try Self.notes(of: machine) { .voted(step, vote, at: $0) }
         if machine.awaitsStartApproval, forecast.contains(where: { $0.lets(step) }),
             let obstacle = try await run.prepareToBegin()

@@ -75,7 +75,7 @@ extension Engine {
         if let secret = order.plan.parameters.first(where: { $0.kind == .secret }) {
             throw ControlFailure(
                 .invalid,
-                "'\(runbook)' has the secret parameter '\(secret.name)', so it can be started only on the daemon's machine"
+                "'\(runbook)' has the secret parameter '\(secret.name)', so only the daemon's user can start it, on its machine"
             )
         }
         guard (1...KeyedStarts.keyLimit).contains(idempotencyKey?.utf8.count ?? 1) else {

@@ -1,0 +1,32 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunVocabulary
+
+/// Lets the votes of one run take turns.
+///
+/// A voter's answer is predicted from the run's state before the vote, which another vote must not change in between. The number of
+/// waiting votes is limited by the connections of the transports.
+actor VoteQueue {
+    /// The votes that wait behind the current one, for each run that has one.
+    private var waiting: [RunID: [CheckedContinuation<Void, Never>]] = [:]
+
+    func takingTurn<Result: Sendable>(
+        in run: RunID,
+        _ body: @Sendable () async throws -> Result
+    ) async rethrows -> Result {
+        if self.waiting[run] == nil {
+            self.waiting[run] = []
+        } else {
+            await withCheckedContinuation { self.waiting[run]?.append($0) }
+        }
+        defer {
+            if self.waiting[run]?.isEmpty == false {
+                self.waiting[run]?.removeFirst().resume()
+            } else {
+                self.waiting[run] = nil
+            }
+        }
+        return try await body()
+    }
+}
