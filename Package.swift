@@ -22,6 +22,7 @@ let externalModules: [String: String] = [
     "Hummingbird": "hummingbird",
     "HummingbirdCore": "hummingbird",
     "Logging": "swift-log",
+    "Mustache": "swift-mustache",
     "NIOCore": "swift-nio",
     "NIOHTTP1": "swift-nio",
     "NIOHTTPTypes": "swift-nio-extras",
@@ -92,6 +93,7 @@ let package = Package(
         .package(url: "https://github.com/groue/GRDB.swift", exact: "7.10.0"),
         // Default traits are turned off where they would link all of Foundation.
         .package(url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1", traits: []),
+        .package(url: "https://github.com/hummingbird-project/swift-mustache", exact: "2.1.1"),
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-nio-extras", exact: "1.35.2"),
         .package(url: "https://github.com/apple/swift-http-types", exact: "1.8.0", traits: []),
@@ -175,16 +177,16 @@ let package = Package(
             [
                 "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
                 "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient",
-                "SelfhealConfiguration", "SocketAPI", "SystemIO",
+                "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource",
+                "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
-                "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
-                "WebAPI",
+                "Console", "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan",
+                "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
+                "SystemIO", "WebAPI",
             ]
         ),
 
@@ -233,6 +235,7 @@ let package = Package(
         // Server: the control socket and HTTP.
         module("Server/SocketAPI", ["ControlAPI", "ControlSocket", "RunVocabulary"]),
         module("Server/WebAPI", ["ControlAPI", "HTTPService", "RunVocabulary"]),
+        module("Server/Console", ["CPages", "ControlAPI", "HTTPService", "Mustache", "RunVocabulary", "WebAPI"]),
         wrapper("Server/ControlSocket"),
         module(
             "Server/HTTPService",

@@ -3,9 +3,11 @@
 
 import Foundation
 
-/// The C file that embeds the shipped runbooks, their tests, the incidents and the language pages.
+/// The C file that embeds the console, the shipped runbooks, their tests, the incidents and the language pages.
 enum EmbeddedFileList {
-    private static let directories = [("docs/language", ".md"), ("examples/incidents", ".yaml"), ("runbooks", ".yaml")]
+    private static let directories = [
+        ("console", ""), ("docs/language", ".md"), ("examples/incidents", ".yaml"), ("runbooks", ".yaml"),
+    ]
 
     static func text(root: URL) throws -> String {
         let paths = try self.directories.flatMap { directory, ending in

@@ -9,9 +9,12 @@ package import RunVocabulary
 /// Sends notifications over the configured channels.
 package struct ChannelNotifier: Notifier {
     private let service: NotificationService
+    /// The console's public address, to which approval requests link.
+    private let consoleURL: String?
 
-    package init(service: NotificationService) {
+    package init(service: NotificationService, consoleURL: String? = nil) {
         self.service = service
+        self.consoleURL = consoleURL
     }
 
     package func notify(_ notice: RunCore.Notice, of binding: RunBinding, at moment: Instant) async -> [Delivery] {
@@ -21,7 +24,7 @@ package struct ChannelNotifier: Notifier {
             runbook: binding.plan.runbook,
             title: binding.plan.title,
             severity: Self.severity(notice.severity),
-            message: notice.message,
+            message: notice.message + self.approvalLink(for: notice, of: binding.run),
             step: notice.step?.text,
             facts: [
                 .init("cluster", binding.inventory.clusterName), .init("requested by", binding.requestedBy.text),
@@ -29,6 +32,16 @@ package struct ChannelNotifier: Notifier {
             unixMilliseconds: moment.milliseconds
         )
         return await self.deliver(message, to: notice.channels)
+    }
+
+    /// Returns a line with the address of the approval page, or an empty text if the notice is not an approval request.
+    private func approvalLink(for notice: RunCore.Notice, of run: RunID) -> String {
+        guard let url = self.consoleURL, let step = notice.step, notice.id.text == "\(run)-\(step)-gate" else {
+            return ""
+        }
+        // Step names need no escaping, but the marks of loops and repeats do.
+        let escaped = step.text.replacing("[", with: "%5B").replacing("]", with: "%5D").replacing("#", with: "%23")
+        return "\nIn a browser: \(url)/runs/\(run)/approval?step=\(escaped)"
     }
 
     /// A notification about the engine as a whole, which belongs to no run.

@@ -33,6 +33,18 @@ package protocol RemoteControl: ControlAPI {
     /// Streams changes until the caller stops reading, or falls too far behind.
     func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<Change>
 
+    // MARK: Analysis
+
+    func graph(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> StepGraph
+    /// Returns the verifier's verdicts at once, and starts the verifier in the background if there are none yet.
+    func properties(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> PropertyReport
+    /// Simulates a runbook within a time limit, one request at a time.
+    func simulate(
+        _ runbook: String,
+        _ options: SimulationOptions,
+        as principal: Principal
+    ) async throws(ControlFailure) -> SimulationSummary
+
     // MARK: Starting
 
     /// Starts a run and returns once it is stored.
@@ -44,4 +56,11 @@ package protocol RemoteControl: ControlAPI {
         idempotencyKey: String?,
         as principal: Principal
     ) async throws(ControlFailure) -> RunEntry
+}
+
+/// The plan that an analysis is about.
+package enum AnalysisSubject: Hashable, Sendable {
+    /// The plan, parameters and nodes with which a run started.
+    case run(String)
+    case runbook(String, RunOptions)
 }

@@ -58,6 +58,8 @@ package final class Engine: Sendable {
     let credentials: CredentialService
     let keyedStarts: KeyedStarts
     let changeFeed = ChangeFeed()
+    let verifier = BackgroundVerifier()
+    let simulator = BackgroundSimulator()
     /// The recent and in-progress changes of all runs.
     private let ledger = SharedLedger()
     private let encodingCache = EncodingCache()
@@ -466,7 +468,8 @@ extension Engine.Settings {
         self.init(
             configuration: configuration,
             messenger: ChannelNotifier(
-                service: NotificationService(directory: try configuration.directory(over: transfer))
+                service: NotificationService(directory: try configuration.directory(over: transfer)),
+                consoleURL: configuration.http?.publicURL
             )
         )
     }

@@ -95,6 +95,14 @@ extension WebAPI {
                 try await control.plan(call[path: "runbook"], body, as: call.principal)
             },
             .post(
+                "/runbooks/{runbook}/simulate",
+                "simulate",
+                "The distribution of outcomes and times in a scenario. No host is contacted.",
+                rule: .permission(.read)
+            ) { (call, body: SimulationOptions) in
+                try await control.simulate(call[path: "runbook"], body, as: call.principal)
+            },
+            .post(
                 "/runbooks/{runbook}/start",
                 "startRun",
                 "Starts a run.",

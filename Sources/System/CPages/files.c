@@ -1,13 +1,76 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// Generated from docs/language, examples/incidents, runbooks by 'make generate'. Do not edit.
+// Generated from console, docs/language, examples/incidents, runbooks by 'make generate'. Do not edit.
 
 #include "CPages.h"
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 static const cpages_file files[] = {
+{"console/approval.mustache", (const unsigned char[]){
+#embed "../../../console/approval.mustache" suffix(,)
+0}},
+{"console/console.css", (const unsigned char[]){
+#embed "../../../console/console.css" suffix(,)
+0}},
+{"console/console.js", (const unsigned char[]){
+#embed "../../../console/console.js" suffix(,)
+0}},
+{"console/failure.mustache", (const unsigned char[]){
+#embed "../../../console/failure.mustache" suffix(,)
+0}},
+{"console/graph.mustache", (const unsigned char[]){
+#embed "../../../console/graph.mustache" suffix(,)
+0}},
+{"console/icon.svg", (const unsigned char[]){
+#embed "../../../console/icon.svg" suffix(,)
+0}},
+{"console/input.mustache", (const unsigned char[]){
+#embed "../../../console/input.mustache" suffix(,)
+0}},
+{"console/layout.mustache", (const unsigned char[]){
+#embed "../../../console/layout.mustache" suffix(,)
+0}},
+{"console/line.mustache", (const unsigned char[]){
+#embed "../../../console/line.mustache" suffix(,)
+0}},
+{"console/login.mustache", (const unsigned char[]){
+#embed "../../../console/login.mustache" suffix(,)
+0}},
+{"console/overview.mustache", (const unsigned char[]){
+#embed "../../../console/overview.mustache" suffix(,)
+0}},
+{"console/properties.mustache", (const unsigned char[]){
+#embed "../../../console/properties.mustache" suffix(,)
+0}},
+{"console/run-table.mustache", (const unsigned char[]){
+#embed "../../../console/run-table.mustache" suffix(,)
+0}},
+{"console/run.mustache", (const unsigned char[]){
+#embed "../../../console/run.mustache" suffix(,)
+0}},
+{"console/runbook.mustache", (const unsigned char[]){
+#embed "../../../console/runbook.mustache" suffix(,)
+0}},
+{"console/runbooks.mustache", (const unsigned char[]){
+#embed "../../../console/runbooks.mustache" suffix(,)
+0}},
+{"console/runs.mustache", (const unsigned char[]){
+#embed "../../../console/runs.mustache" suffix(,)
+0}},
+{"console/state.mustache", (const unsigned char[]){
+#embed "../../../console/state.mustache" suffix(,)
+0}},
+{"console/step.mustache", (const unsigned char[]){
+#embed "../../../console/step.mustache" suffix(,)
+0}},
+{"console/time.mustache", (const unsigned char[]){
+#embed "../../../console/time.mustache" suffix(,)
+0}},
+{"console/token.mustache", (const unsigned char[]){
+#embed "../../../console/token.mustache" suffix(,)
+0}},
 {"docs/language/README.md", (const unsigned char[]){
 #embed "../../../docs/language/README.md" suffix(,)
 0}},

@@ -75,6 +75,7 @@ struct LabDemo: AsyncParsableCommand {
         let configuration = try ConfigurationOption.parse(["--config", cluster.configurationPath]).load()
         Self.title("Starting the daemon")
         let watch = try await DemoDaemon.start(configuration, self.watched(plan, in: cluster))
+        try await watch.printSignInLink()
         // The first decision on a runbook comes once all its nodes have been probed.
         _ = try await watch.next("decision")
         let mode = self.breakMode

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Console
 import ControlAPI
 import HTTPService
 import Monitoring
@@ -52,13 +53,15 @@ struct HTTPRoutes: Sendable {
             HTTPRoute(["GET", "HEAD"], "/ready") { _ in self.readiness() },
             HTTPRoute(["POST"], "/webhooks/{name}") { await self.webhook($0.parameters["name"] ?? "", $0) },
         ] + Self.alertPaths.map { HTTPRoute(["POST"], $0) { await self.alertmanager($0) } } + WebAPI(self.engine).routes
+            + Console(self.engine) { self.settings?.publicURL }.routes
     }
 
     func notFound(_ request: HTTPRequest) -> HTTPAnswer {
         guard !WebAPI.owns(request) else {
             return WebAPI.problem(from: HTTPAnswer(404, "not found; \(WebAPI.prefix)/openapi.json lists the routes"))
         }
-        let routes = "/api/v1, /metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME"
+        let routes =
+            "/ (the console), /api/v1, /metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME"
         return self.refused(request, HTTPAnswer(404, "not found; available paths: \(routes)\n"))
     }
 

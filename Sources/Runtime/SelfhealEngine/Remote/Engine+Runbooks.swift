@@ -119,7 +119,7 @@ extension Engine {
         }
     }
 
-    private func copies(of name: String) throws(ControlFailure) -> [LoadedRunbook] {
+    func copies(of name: String) throws(ControlFailure) -> [LoadedRunbook] {
         let copies = self.loadedRunbooks.filter { $0.plan.runbook == name }
         guard !copies.isEmpty else {
             throw ControlFailure(
@@ -155,7 +155,7 @@ extension Engine {
     }
 
     /// Resolves a remote request to the daemon's own plan and typed parameters.
-    private func order(_ name: String, _ options: RunOptions) throws(ControlFailure) -> ManualRunOrder {
+    func order(_ name: String, _ options: RunOptions) throws(ControlFailure) -> ManualRunOrder {
         let copies = try self.copies(of: name)
         let (plan, clusters) = (copies[0].plan, self.clusters(servedBy: copies))
         guard options.cluster != nil || clusters.count == 1 else {

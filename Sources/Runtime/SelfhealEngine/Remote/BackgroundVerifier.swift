@@ -1,0 +1,121 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunCore
+import RunPlan
+import RunVerifier
+import RunVocabulary
+
+/// Verifies runbooks on request, one at a time and within limits, and caches the verdicts.
+actor BackgroundVerifier {
+    private static let stateLimit = 300_000
+    private static let timeLimit = Duration.seconds(180)
+    /// The number of cached reports, of which the oldest is dropped first.
+    private static let cacheLimit = 64
+    /// The number of waiting requests.
+    ///
+    /// A further one is not queued, and its caller asks again.
+    private static let queueLimit = 8
+
+    private var cache: [(input: AnalysisInput, report: PropertyReport)] = []
+    /// The first element is being verified.
+    private var queue: [AnalysisInput] = []
+
+    func report(on input: AnalysisInput) -> PropertyReport {
+        if let known = self.cache.first(where: { $0.input == input }) {
+            return known.report
+        }
+        if !self.queue.contains(input), self.queue.count < Self.queueLimit {
+            self.queue.append(input)
+            if self.queue.count == 1 {
+                Task { await self.work() }
+            }
+        }
+        return Self.unchecked(input.plan, isPending: true, "The verifier has not finished yet.")
+    }
+
+    private func work() async {
+        while let input = self.queue.first {
+            let report =
+                switch await IdleThread.run(name: "verifier", { Self.verify(input) }) {
+                case .success(let report): report
+                case .failure(let failure):
+                    Self.unchecked(input.plan, isPending: false, "Not checked: \(failure.text).")
+                }
+            self.cache = self.cache.suffix(Self.cacheLimit - 1) + [(input, report)]
+            self.queue.removeFirst()
+        }
+    }
+
+    private static func unchecked(_ plan: Plan, isPending: Bool, _ note: String) -> PropertyReport {
+        PropertyReport(
+            isPending: isPending,
+            note: note,
+            properties: plan.properties.map { PropertyVerdict(property: $0.text, verdict: "not_checked") }
+        )
+    }
+
+    /// Verifies as `selfheal verify --config` does, with every parameter fixed.
+    private static func verify(_ input: AnalysisInput) -> Result<PropertyReport, ControlFailure> {
+        let plan = input.plan
+        var assumptions = Assumptions(plan.assumptions)
+        assumptions.isConfigured = true
+        assumptions.stateLimit = self.stateLimit
+        assumptions.givenValues = Set(
+            input.parameters.keys.map { "parameters.\($0)" } + plan.allSettings.map { "settings.\($0.setting.name)" }
+        )
+        var parameters = input.parameters
+        for secret in plan.parameters where secret.kind == .secret {
+            parameters[secret.name] = parameters[secret.name] ?? .string("secret")
+        }
+        let inventory = SyntheticInventory.make(
+            for: plan,
+            parameters: parameters,
+            counts: plan.assumptions?.nodes ?? [:],
+            from: input.inventory
+        )
+        let verification: Verification
+        do {
+            verification = try Verification(
+                plan,
+                parameters: parameters,
+                inventory: inventory,
+                assumptions: assumptions
+            )
+        } catch {
+            return .failure(ControlFailure(.invalid, error.message))
+        }
+        let deadline = ContinuousClock.now + self.timeLimit
+        let report = VerificationReport(verification, verification.explore(while: { ContinuousClock.now < deadline }))
+        return .success(
+            PropertyReport(isPending: false, note: self.bounds(of: report), properties: report.items.map(self.verdict))
+        )
+    }
+
+    private static func bounds(of report: VerificationReport) -> String {
+        let assumed = report.assumptions
+        let bounds =
+            "Explored \(report.exploration.states.counted("state")) of \(report.nodes.counted("node")), with at most "
+            + "\(assumed.faults.counted("fault")), \(assumed.lies.counted("wrong or missing probe result")) and "
+            + "\(assumed.crashes) engine \(assumed.crashes == 1 ? "crash" : "crashes")."
+        guard report.exploration.isComplete else {
+            return "\(bounds) The search reached the daemon's limit; 'selfheal verify --config' searches further."
+        }
+        return report.isProved
+            ? bounds : "\(bounds) The runbook is not fully verified; 'selfheal verify --config' shows why."
+    }
+
+    private static func verdict(_ item: VerificationReport.Item) -> PropertyVerdict {
+        let (verdict, reason): (String, String?) =
+            switch item.verdict {
+            case .holds: ("proved", nil)
+            case .violated(let reason, _): ("violated", reason)
+            case .open: ("not_checked", nil)
+            case .notChecked(let reason): ("not_checked", reason)
+            case .narrowed(let reason): ("partly_proved", "except for \(reason)")
+            case .vacuous(let reason): ("vacuous", reason)
+            }
+        return PropertyVerdict(property: item.text, verdict: verdict, reason: reason)
+    }
+}

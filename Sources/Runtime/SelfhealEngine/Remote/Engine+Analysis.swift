@@ -1,0 +1,84 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+import RunCore
+import RunPlan
+import RunReports
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+
+/// Draws, verifies and simulates runbooks for remote callers.
+extension Engine {
+    package func graph(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> StepGraph {
+        let drawing = PlanDrawing(of: try await self.plan(of: subject, as: principal))
+        return StepGraph(
+            nodes: drawing.rows.map {
+                GraphNode(
+                    id: $0.id,
+                    name: $0.name,
+                    title: $0.title,
+                    kind: $0.kind,
+                    isMutating: $0.isMutating,
+                    depth: $0.depth,
+                    section: $0.section
+                )
+            },
+            edges: drawing.edges.map { GraphEdge(from: $0.from, to: $0.to, label: $0.label, isFailure: $0.isFailure) }
+        )
+    }
+
+    package func properties(
+        of subject: AnalysisSubject,
+        as principal: Principal
+    ) async throws(ControlFailure) -> PropertyReport {
+        var input = try await self.input(of: subject, as: principal)
+        input.plan = input.plan.withoutEntryGate
+        return await self.verifier.report(on: input)
+    }
+
+    package func simulate(
+        _ runbook: String,
+        _ options: SimulationOptions,
+        as principal: Principal
+    ) async throws(ControlFailure) -> SimulationSummary {
+        let subject = AnalysisSubject.runbook(
+            runbook,
+            RunOptions(cluster: options.cluster, parameters: options.parameters)
+        )
+        let nodes = principal.may(.read, on: Self.nodesResource) ? try await self.nodes(as: principal) : []
+        let down = Set(nodes.filter { $0.health == "down" }.map(\.name))
+        return try await self.simulator.simulate(self.input(of: subject, as: principal), options, down: down)
+    }
+
+    /// Returns the plan alone, for which a runbook needs no cluster or parameters.
+    private func plan(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> Plan {
+        guard case .runbook(let name, _) = subject else {
+            return try await self.input(of: subject, as: principal).plan
+        }
+        try principal.require(.read, on: name)
+        return try self.copies(of: name)[0].plan
+    }
+
+    private func input(
+        of subject: AnalysisSubject,
+        as principal: Principal
+    ) async throws(ControlFailure) -> AnalysisInput {
+        switch subject {
+        case .run(let id):
+            try principal.require(.read, on: nil)
+            return try await ControlFailure.describing {
+                let summary = try await self.store.findRun(id)
+                try principal.require(.read, on: summary.runbook)
+                let binding = try await self.store.binding(of: RunID(summary.id))
+                return AnalysisInput(plan: binding.plan, parameters: binding.parameters, inventory: binding.inventory)
+            }
+        case .runbook(let name, let options):
+            try principal.require(.read, on: name)
+            let order = try self.order(name, options)
+            let inventory = try self.configuration.cluster(named: order.cluster).inventory(for: order.plan)
+            return AnalysisInput(plan: order.plan, parameters: order.parameters, inventory: inventory)
+        }
+    }
+}

@@ -1,0 +1,85 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import HTTPService
+import RunVocabulary
+import WebAPI
+
+/// The approval page, and voting.
+extension Console {
+    /// The number of timeline lines that explain a change.
+    private static let changeLimit = 12
+
+    /// Shows a gate.
+    ///
+    /// A vote and a live update name the gate's digest and the length of the timeline that the user saw, so that the page can say what changed.
+    func approvalPage(_ visit: Visit, refusal: ControlFailure? = nil) async throws -> HTTPAnswer {
+        func shown(_ name: String) -> String? { visit.form[name] ?? visit[query: name] }
+        let run = try await self.control.run(visit[path: "run"], from: nil, as: visit.principal)
+        let id = run.summary.run
+        let gate = run.gates.first { gate in shown("step").map { $0 == gate.step } ?? true }
+        let isChanged = shown("digest").map { $0 != gate?.digest } ?? false
+        let seen = shown("seen").flatMap { Int($0) } ?? (gate == nil ? 0 : run.timelineLength)
+        let others = run.gates.filter { $0.step != gate?.step }.map { other -> Fields in
+            ["step": other.step, "address": "runs/\(id)/approval?step=\(other.step.percentEncoded)"]
+        }
+        var fields: Fields = [
+            "run": Fields(run.summary), "cause": run.cause?.printableLines, "parameters": Fields.pairs(run.parameters),
+            "refusal": refusal.map { isChanged ? "The request changed after you opened it." : $0.detail },
+            "isChanged": isChanged && gate != nil, "others": others, "seen": run.timelineLength,
+            "comment": visit.form["comment"],
+            "changes": run.timeline.filter { $0.number >= seen && $0.weight != "detail" }.suffix(Self.changeLimit).map {
+                Fields($0)
+            },
+        ]
+        var query = shown("step").map { "?step=\($0.percentEncoded)" } ?? ""
+        if let gate {
+            fields["gate"] = Self.fields(of: gate, in: visit.form)
+            fields["properties"] = Fields(try await self.control.properties(of: .run(id), as: visit.principal))
+            query = "?step=\(gate.step.percentEncoded)&digest=\(gate.digest.percentEncoded)&seen=\(seen)"
+        }
+        return visit.page(
+            "approval",
+            title: "Approve: \(run.summary.title)",
+            fields,
+            live: "runs/\(id)/approval\(query)",
+            status: refusal?.httpStatus ?? 200
+        )
+    }
+
+    private static func fields(of gate: GateDetail, in form: Form) -> Fields {
+        [
+            "step": gate.step, "title": gate.title, "message": gate.message.printableLines, "digest": gate.digest,
+            "approvers": gate.approvers.map { $0.replacing(":", with: " ") }.joined(separator: " or "),
+            "needed": gate.needed,
+            "count": gate.approvedBy.count, "approvedBy": gate.approvedBy.joined(separator: ", "),
+            "deadline": Fields.time(gate.deadline), "worst": Fields.duration(gate.worstMilliseconds),
+            "inputs": gate.inputs.map { Fields($0, in: form) }, "steps": gate.steps.map { Fields($0) },
+            "irreversible": gate.steps.filter(\.irreversible).map(\.step).joined(separator: ", "),
+            "obstacle": gate.obstacle,
+        ]
+    }
+
+    func vote(_ visit: Visit) async throws -> HTTPAnswer {
+        let (form, id) = (visit.form, visit[path: "run"])
+        guard let decision = OperatorRequest.VoteDecision(rawValue: form["decision"] ?? "") else {
+            throw ControlFailure(.invalid, "the field 'decision' must be 'granted' or 'denied'")
+        }
+        let request = OperatorRequest.vote(
+            run: id,
+            step: try form.required("step"),
+            decision: decision,
+            digest: try form.required("digest"),
+            comment: form["comment"] ?? "",
+            speakingFor: nil,
+            inputs: decision == .granted ? form.typedValues : [:]
+        )
+        do throws(ControlFailure) {
+            _ = try await self.control.perform(request, as: visit.principal)
+        } catch {
+            return try await self.approvalPage(visit, refusal: error)
+        }
+        return visit.redirect(to: "runs/\(id.percentEncoded)?done=\(decision == .granted ? "approved" : "rejected")")
+    }
+}

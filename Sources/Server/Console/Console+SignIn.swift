@@ -1,0 +1,81 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import HTTPService
+import RunVocabulary
+import WebAPI
+
+/// Signs users in and out.
+extension Console {
+    /// The cookie with the page that the user wanted.
+    ///
+    /// It is a cookie because the sign-in link opens in another tab.
+    private static let returnCookie = "selfheal_return"
+    private static let signInTime = Milliseconds.minutes(30)
+    private static let returnLimit = 512
+
+    static func randomText() -> String {
+        (0..<2).map { _ in String(UInt64.random(in: .min ... .max), radix: 36) }.joined(separator: "-")
+    }
+
+    func askToSignIn(_ visit: Visit) -> HTTPAnswer {
+        guard visit.request.method == "GET" else {
+            return self.signInPage(visit, problem: "Your session has ended, so nothing was changed.", status: 401)
+        }
+        let step = visit[query: "step"].map { "?step=\($0.percentEncoded)" } ?? ""
+        let wanted = Self.returnAddress(visit.request.path.dropFirst() + step)
+        return visit.redirect(to: "login", cookies: [self.cookie(Self.returnCookie, wanted, for: Self.signInTime)])
+    }
+
+    /// Shows the form without using the link's code, because chat programs and mail scanners open links.
+    func signInPage(_ visit: Visit, problem: String? = nil, status: Int = 200) -> HTTPAnswer {
+        let known = visit.request.cookie(Visit.signInCookie)
+        let nonce = known ?? Self.randomText()
+        let fields: Fields = ["code": visit[query: "code"], "problem": problem, "token": Visit.formToken(for: nonce)]
+        var answer = visit.page("login", title: "Sign in", fields, status: status)
+        if known == nil {
+            answer.headers.append(self.cookie(Visit.signInCookie, nonce, for: Self.signInTime))
+        }
+        return answer
+    }
+
+    func signIn(_ visit: Visit) async throws -> HTTPAnswer {
+        // Users may paste the whole link.
+        let code = (visit.form["code"] ?? "").split(separator: "code=").last?.filter { !$0.isWhitespace } ?? ""
+        guard let session = try await self.control.startSession(withLink: Secret(String(code))) else {
+            return self.signInPage(
+                visit,
+                problem: "This link is invalid, has expired or was already used.",
+                status: 401
+            )
+        }
+        return visit.redirect(
+            to: Self.returnAddress(visit.request.cookie(Self.returnCookie) ?? ""),
+            cookies: [
+                self.cookie(Authenticator.sessionCookie, session.secret.reveal(), for: session.lifetime),
+                self.cookie(Self.returnCookie, "", for: .zero),
+            ]
+        )
+    }
+
+    func signOut(_ visit: Visit) async throws -> HTTPAnswer {
+        try await self.control.endSession(Secret(visit.request.cookie(Authenticator.sessionCookie) ?? ""))
+        return visit.redirect(to: "login", cookies: [self.cookie(Authenticator.sessionCookie, "", for: .zero)])
+    }
+
+    /// Returns the address if it is a page of the console, or else that of the overview.
+    private static func returnAddress(_ address: some StringProtocol) -> String {
+        let isPlain = address.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/-_%?=".contains($0)) }
+        return isPlain && address.first?.isLetter == true && address.count <= self.returnLimit ? String(address) : ""
+    }
+
+    /// `Lax` lets a link in a notification open its page, and keeps the cookie out of other sites' forms.
+    private func cookie(_ name: String, _ value: String, for lifetime: Milliseconds) -> HTTPHeader {
+        let secure = self.publicURL()?.lowercased().hasPrefix("https:") == true ? "; Secure" : ""
+        return HTTPHeader(
+            "Set-Cookie",
+            "\(name)=\(value); Path=/; Max-Age=\(lifetime.count / 1_000); HttpOnly; SameSite=Lax\(secure)"
+        )
+    }
+}

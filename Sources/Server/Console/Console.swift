@@ -1,0 +1,121 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+package import HTTPService
+import RunVocabulary
+import WebAPI
+
+/// Serves the web console over a ``RemoteControl``.
+package struct Console: Sendable {
+    /// One page or form action, with the callers who may use it.
+    struct Route: Sendable {
+        let method: String
+        let path: String
+        let rule: APIRoute.Rule
+        let handle: @Sendable (Visit) async throws -> HTTPAnswer
+
+        init(
+            _ method: String,
+            _ path: String,
+            _ rule: APIRoute.Rule,
+            _ handle: @escaping @Sendable (Visit) async throws -> HTTPAnswer
+        ) {
+            self.method = method
+            self.path = path
+            self.rule = rule
+            self.handle = handle
+        }
+    }
+
+    private static let securityHeaders = [
+        HTTPHeader(
+            "Content-Security-Policy",
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+        ),
+        HTTPHeader("X-Content-Type-Options", "nosniff"), HTTPHeader("Referrer-Policy", "no-referrer"),
+        HTTPHeader("Cache-Control", "no-store"),
+    ]
+
+    let control: any RemoteControl
+    /// Returns `http.url`, which a reload can change.
+    let publicURL: @Sendable () -> String?
+
+    package init(_ control: any RemoteControl, publicURL: @escaping @Sendable () -> String?) {
+        self.control = control
+        self.publicURL = publicURL
+    }
+
+    /// Every route of the console.
+    ///
+    /// Only a POST changes anything, and every POST needs its form's token.
+    private var table: [Route] {
+        [
+            Route("GET", "/assets/{name}", .anyone) { try self.asset($0) },
+            Route("GET", "/login", .anyone) { self.signInPage($0) },
+            Route("POST", "/login", .anyone) { try await self.signIn($0) },
+            Route("POST", "/logout", .signedIn) { try await self.signOut($0) },
+            Route("GET", "/", .permission(.read)) { try await self.overview($0) },
+            Route("POST", "/freeze", .permission(.freeze)) { try await self.freeze($0) },
+            Route("POST", "/unfreeze", .permission(.freeze)) { try await self.unfreeze($0) },
+            Route("GET", "/runs", .permission(.read)) { try await self.runList($0) },
+            Route("GET", "/runs/{run}", .permission(.read)) { try await self.runPage($0) },
+            Route("GET", "/runs/{run}/approval", .permission(.read)) { try await self.approvalPage($0) },
+            Route("POST", "/runs/{run}/vote", .permission(.approve)) { try await self.vote($0) },
+            Route("POST", "/runs/{run}/cancel", .permission(.cancel)) { try await self.cancel($0) },
+            Route("POST", "/runs/{run}/settle", .permission(.settle)) { try await self.settle($0) },
+            Route("GET", "/runbooks", .permission(.read)) { try await self.runbookList($0) },
+            Route("GET", "/runbooks/{runbook}", .permission(.read)) { try await self.runbookPage($0) },
+            Route("POST", "/runbooks/{runbook}/plan", .permission(.read)) { try await self.runbookPage($0) },
+            Route("POST", "/runbooks/{runbook}/simulate", .permission(.read)) { try await self.simulate($0) },
+            Route("POST", "/runbooks/{runbook}/start", .permission(.start)) { try await self.start($0) },
+        ]
+    }
+
+    package var routes: [HTTPRoute] {
+        self.table.map { route in
+            HTTPRoute([route.method], route.path) { request in
+                // Rendering a long run takes a while, and alerts share the server's thread.
+                var answer = await withTaskExecutorPreference(globalConcurrentExecutor) {
+                    await self.answer(request, by: route)
+                }
+                answer.headers += Self.securityHeaders
+                return answer
+            }
+        }
+    }
+
+    @concurrent private func answer(_ request: HTTPRequest, by route: Route) async -> HTTPAnswer {
+        var visit = Visit(request: request)
+        do {
+            if route.rule != .anyone {
+                guard let session = request.cookie(Authenticator.sessionCookie),
+                    let principal = try await self.control.principal(ofSession: Secret(session))
+                else {
+                    return self.askToSignIn(visit)
+                }
+                visit.principal = principal
+            }
+            if case .permission(let action) = route.rule {
+                try visit.principal.require(action, on: nil)
+            }
+            if route.method == "POST" {
+                visit.form = try Form(request.body)
+                try visit.requireOwnForm()
+            }
+            return try await route.handle(visit)
+        } catch {
+            let failure = error as? ControlFailure ?? ControlFailure(.unavailable, "\(error)")
+            let title = [403: "Not allowed", 404: "Not found", 503: "Unavailable"][failure.httpStatus] ?? "Refused"
+            return visit.page("failure", title: title, ["detail": failure.detail], status: failure.httpStatus)
+        }
+    }
+
+    private func asset(_ visit: Visit) throws(ControlFailure) -> HTTPAnswer {
+        let types = ["console.css": "text/css", "console.js": "text/javascript", "icon.svg": "image/svg+xml"]
+        guard let type = types[visit[path: "name"]], let text = Templates.files[visit[path: "name"]] else {
+            throw ControlFailure(.notFound, "there is no such file")
+        }
+        return HTTPAnswer(200, text, contentType: "\(type); charset=utf-8")
+    }
+}

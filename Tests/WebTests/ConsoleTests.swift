@@ -1,0 +1,204 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import Foundation
+import RunVocabulary
+import TestSupport
+import Testing
+
+@Suite struct ConsoleTests {
+    /// The routes come from the console's table, so a new route is tested without a change here.
+    @Test func `every route needs its permission, and every POST needs its token`() async throws {
+        let roles = Permission.Action.allCases.map(\.rawValue)
+        let people = roles.map { "{ name: \($0), roles: [\($0)] }" }.joined(separator: ", ")
+        let permissions = roles.map { "\($0): ['\($0):*']" }.joined(separator: ", ")
+        let site = try Site("people: [\(people)]\nsecurity: { rbac: { permissions: { \(permissions) } } }")
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        var visitors: [String: Site.Visitor] = [:]
+        for role in roles {
+            visitors[role] = try await site.signIn(role)
+        }
+        let source = try String(
+            contentsOfFile: "\(Selfheal.repository)/Sources/Server/Console/Console.swift",
+            encoding: .utf8
+        )
+        let routes = source.matches(of: /Route\("(\w+)", "([^"]+)", \.permission\(\.(\w+)\)/)
+        #expect(routes.count >= 14)
+        for route in routes {
+            let (path, form) = (
+                String(route.2).replacing(/\{\w+\}/, with: "none"), route.1 == "POST" ? [String: String]() : nil
+            )
+            #expect(try await site.page(path, form, as: Site.Visitor()).status == (form == nil ? 303 : 401), "\(path)")
+            for (role, visitor) in visitors {
+                let page = try await site.page(path, form, as: visitor)
+                #expect(
+                    page.html.contains("lacks the permission &#39;\(route.3):") == (role != route.3)
+                        && page.status < 500,
+                    "\(role) \(path)"
+                )
+                #expect(role == route.3 || page.status == 403, "\(role) \(path)")
+                #expect(page.header("content-security-policy").hasPrefix("default-src 'none'; script-src 'self';"))
+            }
+            if form != nil, let visitor = visitors[String(route.3)] {
+                let otherToken = visitors["cancel" == route.3 ? "read" : "cancel"]?.token ?? ""
+                for page in [
+                    try await site.page(path, ["token": otherToken], as: visitor),
+                    try await site.page(path, [:], as: visitor, headers: [HTTPHeader("Sec-Fetch-Site", "same-site")]),
+                ] {
+                    #expect(page.status == 403 && page.html.contains("another site"), "\(path)")
+                }
+            }
+        }
+    }
+
+    @Test func `a link signs in once, only by POST, and a notification links to the approval page`() async throws {
+        let runbook = """
+            runbook: clean
+            steps: [{ id: ask, approve: { message: Go?, from: [role:sre], channels: [oncall], timeout: 30m, on_timeout: refused } }]
+            """
+        let site = try Site(files: ["clean.yaml": runbook])
+        let notices = "\(site.project.directory)/notices"
+        let configuration = """
+            cluster: { name: shop, nodes: [{ name: web1, host: 127.0.0.1, roles: [web] }] }
+            http: { listen: "127.0.0.1:\(site.port)", url: "https://127.0.0.1/ops" }
+            watch: { manual: [clean.yaml] }
+            notifications: { channels: { oncall: { kind: file, path: \(notices) } } }
+            \(Site.people)
+            \(Site.permissions)
+
+            """
+        _ = try Selfheal.write(configuration, "selfheal.yaml", in: site.project.directory)
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let tail = try Running(["-F", "-n", "+1", notices], program: "/usr/bin/tail")
+        defer { tail.signal(SIGKILL) }
+        try await tail.writes("https://127.0.0.1/ops/runs/\(site.runAtGate().run)/approval?step=ask")
+
+        var (stranger, form) = try await site.openLink(for: "lin")
+        #expect(try await site.page("/login", form, as: Site.Visitor()).status == 403)
+        stranger.cookie += "; selfheal_return=//127.0.0.1:1/"
+        let signedIn = try await site.page("/login", form, as: stranger)
+        #expect(signedIn.status == 303 && signedIn.header("location") == "./")
+        #expect(signedIn.header("set-cookie").hasSuffix("; HttpOnly; SameSite=Lax; Secure"))
+        #expect(try await site.page("/login", form, as: stranger).status == 401)
+
+        var lin = Site.Visitor(cookie: signedIn.cookie)
+        lin.token = try await site.page("/", as: lin).field("token")
+        #expect(try await site.page("/logout", ["token": "wrong"], as: lin).status == 403)
+        #expect(try await site.page("/logout", [:], as: lin).status == 303)
+        #expect(try await site.page("/", as: lin).status == 303)
+    }
+
+    @Test func `no GET votes, and a late vote is refused with what changed`() async throws {
+        let site = try Site()
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let run = try await site.runAtGate().run
+        let (ada, lin) = (try await site.signIn("ada"), try await site.signIn("lin"))
+        let shown = try await site.page("/runs/\(run)/approval", as: ada)
+        let vote = ["step": "ask", "digest": shown.field("digest"), "seen": shown.field("seen"), "decision": "granted"]
+        let query = vote.map { "\($0)=\($1)" }.joined(separator: "&") + "&token=\(ada.token)"
+        #expect(try await site.page("/runs/\(run)/vote?\(query)", as: ada).status == 405)
+        #expect(try await site.page("/runs/\(run)/approval?\(query)", as: ada).html.contains("0 of 2"))
+
+        let other = try await site.page(
+            "/runs/\(run)/vote",
+            vote.merging(["digest": "0123456789abcdef"]) { $1 },
+            as: ada
+        )
+        #expect(other.status == 409 && other.html.contains("The question has changed") && other.html.contains("0 of 2"))
+        let invalid = try await site.page(
+            "/runs/\(run)/vote",
+            vote.merging(["value.depth": "all", "comment": "kept"]) { $1 },
+            as: ada
+        )
+        #expect(invalid.status == 400 && invalid.field("comment") == "kept")
+
+        let denial = vote.merging(["decision": "denied", "comment": "the cache is needed"]) { $1 }
+        #expect(try await site.page("/runs/\(run)/vote", denial, as: lin).status == 303)
+        try await daemon.writes("ended as")
+        let late = try await site.page("/runs/\(run)/vote", vote, as: ada)
+        #expect(late.status == 409 && late.html.contains("What changed") && late.html.contains("the cache is needed"))
+    }
+
+    @Test func `a resubmitted form starts one run, whose command in doubt is settled`() async throws {
+        // The command has no receipt, and lasts as long as the daemon.
+        let runbook = """
+            runbook: greet
+            steps: [{ id: say, run: { local: true, command: [sh, -c, "while kill -0 $PPID; do sleep 0.1; done"], effect: changes, repeat: never } }]
+            """
+        let site = try Site(files: ["greet.yaml": runbook])
+        var daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (oli, ada) = (try await site.signIn("oli"), try await site.signIn("ada"))
+        let form = ["key": try await site.page("/runbooks/greet", as: oli).field("key")]
+        let location = try await site.page("/runbooks/greet/start", form, as: oli).header("location")
+        #expect(try await site.page("/runbooks/greet/start", form, as: oli).header("location") == location)
+        let path = String(location.dropFirst("../..".count))
+        _ = try await site.page(path, as: ada) { $0.contains("command-0") }
+        daemon.signal(SIGKILL)
+        _ = try await daemon.end()
+        daemon = try await site.serve()
+        let step = try await site.page(path, as: ada) { $0.contains("is in doubt:") }.field("step")
+        #expect(try await site.page("\(path)/settle", ["step": step, "happened": "true"], as: ada).status == 400)
+        #expect(
+            try await site.page("\(path)/settle", ["step": step, "happened": "true", "reason": "seen"], as: ada).status
+                == 303
+        )
+        try await daemon.writes("ended as succeeded")
+    }
+
+    /// The run has an approval to start, whose denial must not count as a path of the runbook.
+    @Test func `a property is shown as proved only after the verifier has proved it`() async throws {
+        let runbook = """
+            runbook: greet
+            autonomy: approve
+            targets: { web: { role: web } }
+            triggers: [{ condition: size(web) == 1 }]
+            properties: [{ every_path: { passes: rest } }, { every_path: { ends_within: 1s } }]
+            steps: [{ id: rest, pause: 1m }, { id: rest_again, pause: 1s }]
+            """
+        let site = try Site(files: ["greet.yaml": runbook])
+        let configuration = """
+            cluster: { name: shop, nodes: [{ name: web1, host: 127.0.0.1, roles: [web] }] }
+            http: { listen: "127.0.0.1:\(site.port)" }
+            watch: { runbooks: [greet.yaml], channels: [oncall], ask: { from: ["role:sre"] } }
+            notifications: { channels: { oncall: { kind: file, path: \(site.project.directory)/notices } } }
+            \(Site.people)
+
+            """
+        _ = try Selfheal.write(configuration, "selfheal.yaml", in: site.project.directory)
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let lin = try await site.signIn("lin")
+        let overview = try await site.page("/", as: lin) { $0.contains("/approval") }.html
+        let path = String(try #require(overview.firstMatch(of: /\/runs\/[\w-]+\/approval/)).0)
+        let first = try await site.page(path, as: lin).html
+        #expect(first.contains(">not checked<") && !first.contains(">proved<"))
+        let html = try await site.page(path, as: lin) { !$0.contains("data-pending") }.html
+        #expect(html.contains(">proved</span><span>every path passes"))
+        #expect(html.contains(">violated</span><span>every path ends within"))
+    }
+
+    @Test func `a simulation reports its distribution, and refuses what it cannot simulate`() async throws {
+        let site = try Site()
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (token, path) = (try await site.token(for: "lin"), "/runbooks/clean/simulate")
+        let summary = try await site.call(path, ["runs": 20], as: token).json
+        #expect(summary["succeeded"] == summary["runs"] && summary["p50_ms"]?.intValue ?? 0 > 30_000, "\(summary)")
+        #expect(
+            summary["histogram"]?.arrayValue?.compactMap { $0["count"]?.intValue }.reduce(0, +)
+                == summary["runs"]?.intValue
+        )
+        let denied = try #require(summary["scenario"]?.stringValue).replacing("after:", with: "answer: deny, after:")
+        #expect(try await site.call(path, ["runs": 2, "scenario": .string(denied)], as: token).json["succeeded"] == 0)
+        for body: JSON in [["runs": 0], ["runs": 1_001], ["scenario": ""], ["scenario": "scenario: x\nclustre: {}"]] {
+            #expect(try await site.call(path, body, as: token).status == 400, "\(body)")
+        }
+        #expect(try await site.call(path, [:], as: site.token(for: "vic")).status == 403)
+        #expect(try await site.call("/runs", as: token).json["runs"] == [])
+    }
+}

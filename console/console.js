@@ -1,0 +1,167 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+// Keeps a page current. After each server-sent event it fetches the page again and replaces the regions that changed.
+// Every page also works without this script.
+"use strict";
+
+(function () {
+  /** The shortest time between two fetches, the time between polls and the delay before reconnecting, in milliseconds. */
+  const FETCH_PAUSE = 400;
+  const POLL_PAUSE = 3000;
+  const RETRY_PAUSE = 2000;
+
+  const { live, root } = document.body.dataset;
+  const all = (selector, parent = document) => Array.from(parent.querySelectorAll(selector));
+  /** The HTML of each region as the server last sent it. */
+  const received = new Map(all("[data-region]").map((region) => [region.id, region.innerHTML]));
+  /** @type {EventSource | null} */
+  let stream = null;
+  let isFetching = false;
+  let isStale = false;
+
+  /** @param {string} word @param {string} tone */
+  function showConnection(word, tone) {
+    const status = document.getElementById("connection");
+    if (status.textContent !== word) {
+      status.textContent = word;
+      status.className = `state ${tone}`;
+    }
+  }
+
+  function showTimeLeft() {
+    for (const element of all("[data-deadline]")) {
+      const seconds = Math.max(0, Math.floor((Date.parse(element.dataset.deadline) - Date.now()) / 1000));
+      const minutes = Math.floor(seconds / 60);
+      element.textContent = minutes >= 60 ? `${Math.floor(minutes / 60)}h ${minutes % 60}m` : `${minutes}m ${seconds % 60}s`;
+    }
+  }
+
+  function showCurrentStep() {
+    const step = document.querySelector("#graph [aria-current]");
+    if (step) {
+      const box = document.getElementById("graph");
+      box.scrollTop += step.getBoundingClientRect().top - box.getBoundingClientRect().top - box.clientHeight / 2;
+    }
+  }
+
+  /**
+   * Replaces a region's content, and keeps its open details, its focus and its scroll position.
+   * @param {HTMLElement} region @param {HTMLElement} fresh
+   */
+  function replace(region, fresh) {
+    const focused = region.contains(document.activeElement) ? document.activeElement : null;
+    const open = new Set(all("details[open]", region).map((details) => details.id));
+    const top = region.scrollTop;
+    const isAtEnd = top + region.clientHeight >= region.scrollHeight - 4;
+    received.set(region.id, fresh.innerHTML);
+    region.replaceChildren(...fresh.childNodes);
+    for (const details of all("details", region)) {
+      details.open = open.has(details.id);
+    }
+    if (focused && focused !== region) {
+      const twin = all("a, summary", region).find((other) => other.id === focused.id && other.href === focused.href);
+      if (twin) {
+        twin.focus({ preventScroll: true });
+      }
+    }
+    region.scrollTop = isAtEnd && "follow" in region.dataset ? region.scrollHeight : top;
+    if (region.id === "graph") {
+      showCurrentStep();
+    }
+  }
+
+  /**
+   * Applies a newer version of the page. A form is removed when it no longer applies, but is never replaced:
+   * a vote must quote the digest of the question that the user read.
+   * @param {Document} page
+   */
+  function apply(page) {
+    document.title = page.title;
+    for (const element of all("[data-region], [data-form]")) {
+      const fresh = page.getElementById(element.id);
+      if (!fresh) {
+        element.remove();
+      } else if (received.has(element.id) && received.get(element.id) !== fresh.innerHTML) {
+        replace(element, fresh);
+      }
+    }
+    showTimeLeft();
+  }
+
+  async function fetchPage() {
+    const response = await fetch(live);
+    if (response.redirected) {
+      // The session has ended, and the server has remembered this page.
+      location.assign(response.url);
+    } else if (response.ok) {
+      apply(new DOMParser().parseFromString(await response.text(), "text/html"));
+      if (stream && stream.readyState === EventSource.OPEN) {
+        showConnection("live", "good");
+      }
+    } else {
+      showConnection("out of date", "bad");
+    }
+  }
+
+  /** Fetches the page, once more at most for any number of calls during a fetch. */
+  function refresh() {
+    isStale = isFetching;
+    if (isFetching) {
+      return;
+    }
+    isFetching = true;
+    fetchPage()
+      .catch(() => showConnection("reconnecting", "warn"))
+      .finally(() => setTimeout(() => {
+        isFetching = false;
+        if (isStale) {
+          refresh();
+        }
+      }, FETCH_PAUSE));
+  }
+
+  /** Opens the event stream while the page is visible, because a browser allows only six connections to a server. */
+  function connect() {
+    if (stream) {
+      stream.close();
+      stream = null;
+    }
+    if (document.hidden) {
+      return;
+    }
+    const heading = document.querySelector("[data-run]");
+    const source = new EventSource(`${root}api/v1/events`);
+    stream = source;
+    // Missed events are not repeated, so each connection starts with a fetch.
+    for (const kind of ["open", "nodes", "freezes"]) {
+      source.addEventListener(kind, refresh);
+    }
+    source.addEventListener("run", (event) => {
+      if (!heading || JSON.parse(event.data).run.run === heading.dataset.run) {
+        refresh();
+      }
+    });
+    source.addEventListener("error", () => {
+      showConnection("reconnecting", "warn");
+      // The browser gives up after an HTTP error, such as that of a proxy during a restart.
+      if (source.readyState === EventSource.CLOSED) {
+        refresh();
+        setTimeout(() => stream === source && connect(), RETRY_PAUSE);
+      }
+    });
+  }
+
+  for (const region of all("[data-follow]")) {
+    region.scrollTop = region.scrollHeight;
+  }
+  showCurrentStep();
+  showTimeLeft();
+  setInterval(showTimeLeft, 1000);
+  if (live) {
+    connect();
+    document.addEventListener("visibilitychange", connect);
+    // Triggers and the verifier send no events.
+    setInterval(() => !document.hidden && document.querySelector("[data-pending], [data-changing]") && refresh(), POLL_PAUSE);
+  }
+})();
