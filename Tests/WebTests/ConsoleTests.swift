@@ -62,7 +62,7 @@ import Testing
         let notices = "\(site.project.directory)/notices"
         let configuration = """
             cluster: { name: shop, nodes: [{ name: web1, host: 127.0.0.1, roles: [web] }] }
-            http: { listen: "127.0.0.1:\(site.port)", url: "https://127.0.0.1/ops" }
+            http: { listen: "127.0.0.1:\(site.port)", url: "https://127.0.0.1:8443" }
             watch: { manual: [clean.yaml] }
             notifications: { channels: { oncall: { kind: file, path: \(notices) } } }
             \(Site.people)
@@ -74,7 +74,7 @@ import Testing
         defer { daemon.signal(SIGKILL) }
         let tail = try Running(["-F", "-n", "+1", notices], program: "/usr/bin/tail")
         defer { tail.signal(SIGKILL) }
-        try await tail.writes("https://127.0.0.1/ops/runs/\(site.runAtGate().run)/approval?step=ask")
+        try await tail.writes("https://127.0.0.1:8443/runs/\(site.runAtGate().run)/approval?step=ask")
 
         var (stranger, form) = try await site.openLink(for: "lin")
         #expect(try await site.page("/login", form, as: Site.Visitor()).status == 403)
@@ -114,7 +114,7 @@ import Testing
             vote.merging(["value.depth": "all", "comment": "kept"]) { $1 },
             as: ada
         )
-        #expect(invalid.status == 400 && invalid.field("comment") == "kept")
+        #expect(invalid.status == 409 && invalid.field("comment") == "kept")
 
         let denial = vote.merging(["decision": "denied", "comment": "the cache is needed"]) { $1 }
         #expect(try await site.page("/runs/\(run)/vote", denial, as: lin).status == 303)

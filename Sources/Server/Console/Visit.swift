@@ -34,7 +34,7 @@ struct Visit: Sendable {
 
     /// The relative address of the overview.
     ///
-    /// All links are relative, so that a proxy can serve the console under any path.
+    /// All links are relative, so they work at whichever address the user reached the daemon.
     private var root: String {
         let depth = self.request.path.utf8.count { $0 == UInt8(ascii: "/") } - 1
         return depth > 0 ? String(repeating: "../", count: depth) : "./"

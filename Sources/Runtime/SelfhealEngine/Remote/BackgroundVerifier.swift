@@ -9,7 +9,7 @@ import RunVocabulary
 
 /// Verifies runbooks on request, one at a time and within limits, and caches the verdicts.
 actor BackgroundVerifier {
-    private static let stateLimit = 300_000
+    private static let stateLimit = 600_000
     private static let timeLimit = Duration.seconds(180)
     /// The number of cached reports, of which the oldest is dropped first.
     private static let cacheLimit = 64
