@@ -166,6 +166,7 @@ let package = Package(
                 "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),
+        module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
         module("Runtime/RunStorage", ["RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
@@ -173,10 +174,10 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
-                "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient",
-                "SelfhealConfiguration", "SocketAPI", "SystemIO",
+                "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests",
+                "HostCommands", "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor",
+                "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "RunbookSource", "SQLiteStorage",
+                "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]
         ),
         module(
@@ -246,8 +247,8 @@ let package = Package(
         executable(
             "CLI/selfheal",
             [
-                "ArgumentParser", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer", "Doctor",
-                "DoctorChecks", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster",
+                "ArgumentParser", "AuditLog", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer",
+                "Doctor", "DoctorChecks", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster",
                 "LanguageServer", "LiveProbes", "Logging", "Monitoring", "Notifications", "Probes", "ProjectFiles",
                 "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
                 "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
@@ -272,8 +273,8 @@ let package = Package(
             "Benchmarks/EngineBenchmark",
             [
                 "HostCommands", "LiveProbes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
-                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient", "SelfhealEngine",
-                "SystemIO",
+                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient",
+                "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
         executable(
@@ -319,6 +320,13 @@ let package = Package(
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
                 "HostCommands", "LabBrokers", "LiveProbes", "Probes", "RunCore", "RunPlan", "RunPorts", "RunStorage",
                 "RunVocabulary", "SQLiteStorage", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
+            ]
+        ),
+        tests(
+            "AuditLogTests",
+            [
+                "AuditLog", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
+                "selfheal",
             ]
         ),
         tests("CELExpressionsTests", ["CELExpressions"]),

@@ -12,6 +12,7 @@ import RunStorage
 import RunVocabulary
 import SQLiteStorage
 import SSHClient
+import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 import SystemIO
@@ -302,7 +303,7 @@ struct RunOnFleet {
         )
         let idle = NoOpPorts()
         let dependencies = RunDriver.Dependencies(
-            log: StoreLog(store: store),
+            log: StoreLog(store: store, audit: try AuditTrail(store: store, configuration: SelfhealConfiguration())),
             commands: self.runner,
             probes: idle,
             messenger: idle,

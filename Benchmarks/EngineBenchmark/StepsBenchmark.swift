@@ -9,6 +9,7 @@ import RunPorts
 import RunStorage
 import RunVocabulary
 import SQLiteStorage
+import SelfhealConfiguration
 import SelfhealEngine
 import SystemIO
 
@@ -67,7 +68,13 @@ struct StepsBenchmark {
             requestedBy: "benchmark"
         )
         try await store.createRun(self.row(of: binding, at: clock.now))
-        let driver = RunDriver(binding: binding, dependencies: .idle(StoreLog(store: store), clock))
+        let driver = RunDriver(
+            binding: binding,
+            dependencies: .idle(
+                StoreLog(store: store, audit: try AuditTrail(store: store, configuration: SelfhealConfiguration())),
+                clock
+            )
+        )
         let outcome = try await driver.run()
         guard outcome == .succeeded else {
             throw Unexpected(description: "run \(name) came out \(outcome.rawValue)")

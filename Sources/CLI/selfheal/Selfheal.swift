@@ -33,7 +33,7 @@ struct Selfheal: AsyncParsableCommand {
                 name: "Operator",
                 subcommands: [
                     Approve.self, Deny.self, Cancel.self, Settle.self, KafkaCommand.self, TokenCommand.self,
-                    LoginLink.self,
+                    LoginLink.self, AuditCommand.self,
                 ]
             ),
             CommandGroup(name: "Lab", subcommands: [Lab.self]),

@@ -34,6 +34,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var requesterMayApprove = false
     /// The permissions by role, or `nil` without `security.rbac`.
     package var permissions: [String: [Permission]]?
+    package var audit = AuditSettings()
     /// The monitoring settings and limits of `selfheal serve`.
     package var watch = MonitorSettings()
     /// The paths of the runbooks that the daemon starts, in file order.
@@ -263,7 +264,7 @@ extension SelfhealConfiguration {
             "The pruning of finished runs. By default they are kept forever."
         ),
         Key("store", .table(storeKeys), "The location of the store."),
-        Key("security", .table(securityKeys), "Rules for approvals, and permissions."),
+        Key("security", .table(securityKeys), "Rules for approvals, permissions and the audit log."),
     ]
 
     private static let layer = ValueType.map(.anything).named("layer", label: "configuration")
@@ -319,6 +320,7 @@ extension SelfhealConfiguration {
                 \Self.allowsSpeakingForOthers,
                 "Whether any user may vote as another with --as. Use it only in the lab."
             ),
+            Key("audit", .table(.audit), "The audit log."),
             Key("rbac", .table(.rbac), "The permissions of roles."),
             Key("ssl", .table(.securitySSL), "Other tools' name for 'kafka: { tls: true }'."),
             Key("sasl", .table(.securitySASL), "Other tools' way to require 'kafka.sasl'."),

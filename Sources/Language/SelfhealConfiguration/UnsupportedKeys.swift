@@ -20,7 +20,7 @@ package enum UnsupportedKeys {
     package static let notifications: Set<String> = ["escalation"]
 
     package static let security: Set<String> = [
-        "access_control", "audit", "authentication", "authorization", "credentials", "encryption", "network",
+        "access_control", "authentication", "authorization", "credentials", "encryption", "network",
         "rate_limiting", "tls", "vault",
     ]
 
@@ -29,7 +29,7 @@ package enum UnsupportedKeys {
         "access_control": "use a firewall to restrict access to 'http: { listen: … }'",
         "alert_thresholds": "set thresholds in a monitor's 'healthy:'",
         "alerts": "define alerts in Prometheus, which can scrape /metrics on 'http: { listen: … }'",
-        "audit": "every run and vote is recorded in the journal; see 'selfheal show'",
+        "audit": "the audit log is on by default, and its settings are under 'security.audit'",
         "concurrent_checks": "probes always run concurrently",
         "dashboards": "define dashboards in Grafana, from /metrics on 'http: { listen: … }'",
         "disaster_recovery":

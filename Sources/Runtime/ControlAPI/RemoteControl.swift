@@ -33,6 +33,12 @@ package protocol RemoteControl: ControlAPI {
     /// Streams changes until the caller stops reading, or falls too far behind.
     func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<Change>
 
+    // MARK: Audit log
+
+    func audit(_ query: AuditQuery, as principal: Principal) async throws(ControlFailure) -> AuditPage
+    /// Records an access, and returns once it is durable; those of unauthenticated callers are only counted.
+    func record(_ access: AccessRecord) async
+
     // MARK: Starting
 
     /// Starts a run and returns once it is stored.

@@ -286,6 +286,7 @@ package struct RunDriver: Sendable {
         let change = position.change(at: last.event.moment)
         try await self.dependencies.log.append(
             steps.map(\.event),
+            causing: steps.map(\.effects),
             to: self.binding.run,
             from: position.next,
             update: change

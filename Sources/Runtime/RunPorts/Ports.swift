@@ -12,6 +12,26 @@ package import RunVocabulary
 package protocol RunLog: Sendable {
     /// Persists the events, together with the run's new status if it has changed.
     func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws
+    /// Persists the events like the other `append`; `effects` has the effects of each event, for a log that audits them.
+    func append(
+        _ events: [RunEvent],
+        causing effects: [[RunEffect]],
+        to run: RunID,
+        from sequence: Int64,
+        update: RunStatus?
+    ) async throws
+}
+
+extension RunLog {
+    package func append(
+        _ events: [RunEvent],
+        causing effects: [[RunEffect]],
+        to run: RunID,
+        from sequence: Int64,
+        update: RunStatus?
+    ) async throws {
+        try await self.append(events, to: run, from: sequence, update: update)
+    }
 }
 
 /// The status that a run list shows without reading journals.

@@ -46,9 +46,13 @@ extension Store {
         return try key.decode(text)
     }
 
-    /// Stores a value, or clears it for `nil`.
-    package func set<Value>(_ key: StateKey<Value>, to value: Value?) async throws {
-        try await self.setSetting(key.name, to: value.map(key.encode) ?? "")
+    /// Stores a value, or clears it for `nil`, in one transaction with the audit records of the change.
+    package func set<Value>(_ key: StateKey<Value>, to value: Value?, audit: [AuditRow] = []) async throws {
+        let text = try value.map(key.encode) ?? ""
+        guard audit.isEmpty else {
+            return try await self.appendAudit(audit, with: StoreSetting(key: key.name, value: text))
+        }
+        try await self.setSetting(key.name, to: text)
     }
 }
 

@@ -1,9 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The durable state of an engine: runs, their journals, alerts and the daemon's own state.
+/// The durable state of an engine: runs, their journals, alerts, the audit log and the daemon's own state.
 ///
 /// A write is durable when it returns. After a failed write, the store refuses all further writes until it is opened again.
+/// The `audit` rows of a write are appended in its transaction, and not at all if the write is refused.
 package protocol Store: Sendable {
     /// The fencing number, which grows each time that an engine opens the store.
     var term: UInt64 { get }
@@ -22,12 +23,13 @@ package protocol Store: Sendable {
         _ row: RunRow,
         first: [JournalRecord],
         answering alert: Int64?,
-        settings: [StoreSetting]
+        settings: [StoreSetting],
+        audit: [AuditRow]
     ) async throws(StoreError)
     /// Appends records to one run's journal and updates the run, in one transaction.
     ///
     /// The records must follow the run's last one without a gap, and calls for one run must not overlap.
-    func append(_ batch: [JournalRecord], runUpdate: RunUpdate?) async throws(StoreError)
+    func append(_ batch: [JournalRecord], runUpdate: RunUpdate?, audit: [AuditRow]) async throws(StoreError)
     /// Reads and verifies at most `limit` records of a run; only an empty result means that there are no more.
     func records(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord]
     func runs(_ filter: RunFilter) async throws(StoreError) -> [RunSummary]
@@ -70,6 +72,19 @@ package protocol Store: Sendable {
     /// Reads a value as text; callers use a ``StateKey`` instead.
     func setting(_ key: String) async throws(StoreError) -> String?
     func setSetting(_ key: String, to value: String) async throws(StoreError)
+
+    // MARK: Audit log
+
+    /// Appends to the audit log and changes a setting, if one is given, in one transaction.
+    func appendAudit(_ rows: [AuditRow], with setting: StoreSetting?) async throws(StoreError)
+    /// Reads one page; only an empty result means that there are no more records.
+    func auditRows(_ range: AuditRange) async throws(StoreError) -> [AuditRow]
+    /// Deletes the bodies of a range of records, and appends the record that says so, in one transaction.
+    func pruneAudit(
+        _ numbers: ClosedRange<Int64>,
+        recording row: AuditRow,
+        with setting: StoreSetting
+    ) async throws(StoreError)
 }
 
 extension Store {

@@ -35,7 +35,7 @@ enum Connection {
         guard found > 0 else {
             throw StoreError(.noStore, "\(path) is empty; it is initialized when an engine starts")
         }
-        guard found == StoreSchema.version else {
+        guard found >= StoreSchema.oldestReadable else {
             throw StoreError(
                 .schemaTooOld(found: found, known: StoreSchema.version),
                 "\(path) has the older schema \(found); start the engine once to migrate it"

@@ -21,12 +21,16 @@ struct JournalWriter {
         case pruneAlerts(before: Int64)
         case pruneRun(Int64, @Sendable (Bool) -> Void)
         case pruneTombstones(before: Int64)
+        case pruneAudit(ClosedRange<Int64>, StoreSetting)
+        /// Appends to the audit log, unless the other work is refused.
+        indirect case audited(Work?, [AuditRow])
 
         /// The alerts that this work answers.
         var answeredAlerts: [Int64] {
             switch self {
             case .createRun(_, _, let alert, _): alert.map { [$0] } ?? []
             case .answerAlerts(let numbers, _): numbers
+            case .audited(let work, _): work?.answeredAlerts ?? []
             default: []
             }
         }
@@ -37,7 +41,8 @@ struct JournalWriter {
         var mayJoin: Bool {
             switch self {
             case .createRun, .append, .setSetting, .answerAlerts: true
-            case .acceptAlerts, .resolveAlerts, .pruneAlerts, .pruneRun, .pruneTombstones: false
+            case .acceptAlerts, .resolveAlerts, .pruneAlerts, .pruneRun, .pruneTombstones, .pruneAudit: false
+            case .audited(let work, _): work?.mayJoin ?? true
             }
         }
 
@@ -53,6 +58,11 @@ struct JournalWriter {
             case .answerAlerts(let numbers, _): Weight(records: numbers.count, bytes: 0)
             case .resolveAlerts(let ends, _, _): Weight(records: ends.count, bytes: 0)
             case .pruneRun: Weight(records: PruningWriter.recordsPerSlice, bytes: 0)
+            case .pruneAudit(let numbers, _): Weight(records: numbers.count, bytes: 0)
+            case .audited(let work, let rows):
+                // The rows of other work do not count as records, so that they do not cause more transactions.
+                (work?.weight ?? Weight(records: rows.count, bytes: 0))
+                    + Weight(records: 0, bytes: rows.reduce(0) { $0 + ($1.body?.utf8.count ?? 0) })
             case .pruneAlerts, .pruneTombstones: Weight(records: JournalLimits.recordsPerTransaction, bytes: 0)
             }
         }
@@ -102,6 +112,14 @@ struct JournalWriter {
         case .pruneRun(let number, let gone): gone(try PruningWriter.discard(number, in: database))
         case .pruneTombstones(let moment): try PruningWriter.pruneTombstones(before: moment, in: database)
         case .pruneAlerts(let moment): try AlertInbox.discard(before: moment, in: database)
+        case .pruneAudit(let numbers, let setting):
+            try AuditWriter.prune(numbers, in: database)
+            try self.set(setting.key, to: setting.value, in: database)
+        case .audited(let work, let rows):
+            if let work, let refusal = try self.perform(work, in: database) {
+                return refusal
+            }
+            try AuditWriter.append(rows, in: database)
         }
         return nil
     }

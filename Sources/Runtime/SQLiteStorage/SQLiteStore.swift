@@ -7,7 +7,7 @@ package import RunStorage
 /// The embedded store, which keeps every run's plan, state and records in one SQLite file.
 ///
 /// One process at a time is the directory's *engine* and may write. Any number may read, with or without an engine.
-/// Once ``append(_:runUpdate:)`` returns, its records survive a power loss, because every commit flushes the log
+/// Once ``append(_:runUpdate:audit:)`` returns, its records survive a power loss, because every commit flushes the log
 /// (`journal_mode=WAL` and `synchronous=FULL`, both verified after opening).
 package final class SQLiteStore: Store {
     package enum Mode: Hashable, Sendable {
@@ -133,7 +133,8 @@ extension SQLiteStore {
         _ row: RunRow,
         first: [JournalRecord] = [],
         answering alert: Int64? = nil,
-        settings: [StoreSetting] = []
+        settings: [StoreSetting] = [],
+        audit: [AuditRow] = []
     ) async throws(StoreError) {
         try WriteValidator.check(row)
         try WriteValidator.check(first, of: row.summary.id)
@@ -142,7 +143,9 @@ extension SQLiteStore {
         }
         self.absentStates?.remove(row.summary.state)
         defer { self.absentStates?.remove(row.summary.state) }
-        try await self.writer().perform(.createRun(row, first: first, answering: alert, settings: settings))
+        try await self.writer().perform(
+            .audited(.createRun(row, first: first, answering: alert, settings: settings), audit)
+        )
         self.settings?.change(settings)
     }
 
@@ -151,7 +154,11 @@ extension SQLiteStore {
     /// All records must belong to one run and follow its last record without a gap. Otherwise nothing is written and
     /// the run must stop. Calls for one run must not overlap. Calls for different runs share transactions. After a
     /// failed write, every further call fails with the same error.
-    package func append(_ batch: [JournalRecord], runUpdate: RunUpdate? = nil) async throws(StoreError) {
+    package func append(
+        _ batch: [JournalRecord],
+        runUpdate: RunUpdate? = nil,
+        audit: [AuditRow] = []
+    ) async throws(StoreError) {
         guard let run = batch.first?.run ?? runUpdate?.run else {
             return
         }
@@ -161,7 +168,9 @@ extension SQLiteStore {
         }
         self.absentStates?.remove(runUpdate?.state)
         defer { self.absentStates?.remove(runUpdate?.state) }
-        try await self.writer().perform(.append(batch, runUpdate))
+        try await self.writer().perform(
+            audit.isEmpty ? .append(batch, runUpdate) : .audited(.append(batch, runUpdate), audit)
+        )
     }
 
     /// Persists a value across restarts, such as the freeze.

@@ -89,9 +89,25 @@ enum StoreSchema {
         ALTER TABLE run_text ADD COLUMN inventory INTEGER REFERENCES shared_text (number);
         CREATE INDEX run_text_inventory ON run_text (inventory);
         """,
+        // The audit log has no index, so that a record adds only one page to its transaction.
+        """
+        CREATE TABLE audit (
+            number INTEGER PRIMARY KEY,
+            at INTEGER NOT NULL,
+            hash TEXT NOT NULL,
+            body TEXT
+        ) STRICT;
+        CREATE TRIGGER audit_no_delete BEFORE DELETE ON audit
+            BEGIN SELECT RAISE(ABORT, 'the audit log is append-only'); END;
+        CREATE TRIGGER audit_no_update BEFORE UPDATE ON audit
+            WHEN NEW.number <> OLD.number OR NEW.at <> OLD.at OR NEW.hash <> OLD.hash OR NEW.body IS NOT NULL
+            BEGIN SELECT RAISE(ABORT, 'the audit log is append-only'); END;
+        """,
     ]
 
     static var version: Int { steps.count }
+    /// The oldest version that can be read without a migration; its audit log is empty.
+    static let oldestReadable = 3
 
     /// Brings an empty or older database to the version this engine knows, in one transaction.
     static func migrate(_ database: Database, path: String) throws {

@@ -46,8 +46,9 @@ package struct StoreStatus: Hashable, Sendable {
                 inDoubt = try await store.runs(.inState(doubtful)).count
             }
             let runs = try await store.runs(.latest(JournalLimits.runsPerListing)).count
+            let schema = try await store.read { try StoreSchema.inspect($0, path: path) }
             await store.close()
-            outlook.state = .there(schema: StoreSchema.version, runs: runs, unfinished: unfinished, inDoubt: inDoubt)
+            outlook.state = .there(schema: schema, runs: runs, unfinished: unfinished, inDoubt: inDoubt)
         } catch {
             // If the directory does not exist, the state of its ancestor is more informative.
             if nearest == directory.path, error.code != .noStore {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import AuditLog
 import HostCommands
 import Monitoring
 package import RunPlan
@@ -44,11 +45,13 @@ extension Engine {
             term: Term(self.store.term),
             of: self.supervisor
         )
+        let row = try self.row(of: binding, source)
         let founding = StoreLog.NewRun(
-            row: try self.row(of: binding, source),
+            row: row,
             alert: alert,
             settings: try (pin.map { [try $0.setting(of: binding.run)] } ?? [])
                 + self.storedSettings(of: binding, cause: cause),
+            audit: try self.auditTrail.rows([AuditEvent(creating: row.summary, of: binding, cause: cause)]),
             isDone: founded
         )
         return try await self.stopping(binding.run) {
@@ -57,7 +60,7 @@ extension Engine {
                 secrets: try SecretReader.read(binding.secrets ?? [:]),
                 isFresh: true,
                 refusal: refusal,
-                log: StoreLog(store: self.store, founding: founding),
+                log: StoreLog(store: self.store, audit: self.auditTrail, founding: founding),
                 memory: StoredIncarnations(store: self.store, run: binding.run, first: pin),
                 observer: observer
             )
@@ -71,7 +74,13 @@ extension Engine {
 
     /// Checkpoints the store and calls `completion` with the failure, if any; nothing is written while it runs.
     package func checkpoint(then completion: @escaping @Sendable (_ failure: String?) -> Void) {
-        self.store.checkpoint { completion($0?.message) }
+        guard self.auditTrail.hasAnonymousAccesses else {
+            return self.store.checkpoint { completion($0?.message) }
+        }
+        Task {
+            await self.auditTrail.summarizeAnonymousAccesses()
+            self.store.checkpoint { completion($0?.message) }
+        }
     }
 
     /// Starts the local command supervisor in advance, so that the first command does not wait.

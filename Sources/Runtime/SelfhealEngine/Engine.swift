@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import AuditLog
 import ControlSocket
 import CurlTransfer
 import HTTPRequests
@@ -53,6 +54,7 @@ package final class Engine: Sendable {
     private let transfer: CurlTransfer
     private let requests: RequestLedger
     let supervisor: LocalSupervisor
+    let auditTrail: AuditTrail
     let locks: LockManager
     let freezes: FreezeStore
     let credentials: CredentialService
@@ -93,7 +95,7 @@ package final class Engine: Sendable {
                     return .single([])
                 }
                 let principal = engine.configuration.principal(unixUser: peer.userName, uid: peer.uid)
-                return await SocketAPI(engine, as: principal).reply(to: request.body)
+                return await SocketAPI(AuditedControl(engine: engine), as: principal).reply(to: request.body)
             }
             engine.server.withLock { $0 = server }
             if let group = configuration.storeGroup {
@@ -110,6 +112,7 @@ package final class Engine: Sendable {
     private init(_ configuration: SelfhealConfiguration) throws(EngineError) {
         do {
             self.store = try SQLiteStore.open(directory: configuration.storeDirectory, mode: .engine)
+            self.auditTrail = try AuditTrail(store: self.store, configuration: configuration)
             try DescriptorLimit.raise(forNodes: configuration.spanningInventory.nodes.count)
             self.prober = try SocketProber()
             self.client = try SSHClient()
@@ -119,8 +122,8 @@ package final class Engine: Sendable {
             throw EngineError("\(error)")
         }
         self.locks = LockManager(store: self.store) { SystemWallClock().now }
-        self.freezes = FreezeStore(store: self.store)
-        self.credentials = CredentialService(store: self.store)
+        self.freezes = FreezeStore(store: self.store, audit: self.auditTrail)
+        self.credentials = CredentialService(audit: self.auditTrail)
         self.keyedStarts = KeyedStarts(store: self.store)
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
@@ -148,8 +151,9 @@ package final class Engine: Sendable {
             throw EngineError("changing 'store:' needs a restart")
         }
         let settings = try Settings(configuration, over: self.transfer)
-        do throws(DescriptorLimit.Shortage) {
+        do {
             try DescriptorLimit.raise(forNodes: configuration.spanningInventory.nodes.count)
+            self.auditTrail.policy = try AuditTrail.Policy(configuration)
         } catch {
             throw EngineError("\(error)")
         }
@@ -206,7 +210,8 @@ package final class Engine: Sendable {
         answering alert: Int64? = nil
     ) async throws {
         let (row, settings) = (try self.row(of: binding, source), try self.storedSettings(of: binding, cause: cause))
-        try await self.store.createRun(row, first: [], answering: alert, settings: settings)
+        let audit = try self.auditTrail.rows([AuditEvent(creating: row.summary, of: binding, cause: cause)])
+        try await self.store.createRun(row, first: [], answering: alert, settings: settings, audit: audit)
         self.state.withLock { state in
             if state.fresh.count < Self.freshLimit {
                 state.fresh[binding.run] = binding
@@ -301,7 +306,8 @@ package final class Engine: Sendable {
             // The journal error is thrown even if this write fails.
             try? await self.store.append(
                 [],
-                runUpdate: RunUpdate(run: run.text, state: state, outcome: nil, updatedAt: now)
+                runUpdate: RunUpdate(run: run.text, state: state, outcome: nil, updatedAt: now),
+                audit: []
             )
             throw error
         }
@@ -332,7 +338,7 @@ package final class Engine: Sendable {
             secrets: secrets,
             isFresh: isFresh,
             refusal: refusal,
-            log: StoreLog(store: self.store),
+            log: StoreLog(store: self.store, audit: self.auditTrail),
             memory: StoredIncarnations(store: self.store, run: run),
             observer: observer
         )
@@ -455,7 +461,7 @@ package final class Engine: Sendable {
     /// Returns a handle to a run, whether this engine drives it or it is only in the store.
     package func reach(_ run: RunID) -> any ReachableRun {
         guard let (handle, scope) = self.state.withLock({ $0.handles[run] }) else {
-            return StoredRun(id: run, store: self.store)
+            return StoredRun(id: run, store: self.store, audit: self.auditTrail)
         }
         return DrivenRun(handle: handle, locks: self.locks, watch: self.monitor(scope))
     }

@@ -26,7 +26,7 @@ package struct WebAPI: Sendable {
         ) { _ in
             HTTPAnswer(200, json: OpenAPIDocument.json(of: self.table))
         }
-        return [document] + self.clusterRoutes + self.runbookRoutes + self.runRoutes
+        return [document] + self.clusterRoutes + self.runbookRoutes + self.runRoutes + [self.auditRoute]
     }
 
     package var routes: [HTTPRoute] {
@@ -49,8 +49,23 @@ package struct WebAPI: Sendable {
     }
 
     @concurrent private func answer(_ request: HTTPRequest, by route: APIRoute) async -> HTTPAnswer {
+        var caller: Principal?
+        let answer = await self.answer(request, by: route, caller: &caller)
+        let problem = answer.status < 400 ? nil : try? JSON(parsing: answer.body)
+        await self.control.recordAccess(
+            request,
+            route: Self.prefix + route.path,
+            by: caller,
+            status: answer.status,
+            reason: problem?["detail"]?.stringValue
+        )
+        return answer
+    }
+
+    private func answer(_ request: HTTPRequest, by route: APIRoute, caller: inout Principal?) async -> HTTPAnswer {
         do {
-            guard let principal = try await self.caller(of: request, route) else {
+            caller = try await self.caller(of: request, route)
+            guard let principal = caller else {
                 let detail = "send a valid token as 'Authorization: Bearer TOKEN'; 'selfheal token create' makes one"
                 return Problem.answer(401, detail, headers: [HTTPHeader("WWW-Authenticate", "Bearer")])
             }

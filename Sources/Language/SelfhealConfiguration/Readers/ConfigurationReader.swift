@@ -71,7 +71,7 @@ struct ConfigurationReader {
         site.clusters = self.distribute(all, over: clusters ?? [site.inventory])
         reader.section("logging") { section, _ in self.skip(["audit"], &section) }
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
-        self.security(&reader, &site)
+        self.security(&reader, &site, channels: names)
         self.metrics(&reader, &site.http)
         self.recovery(&reader, &site, &load)
         self.datacenters(&reader, &site)
@@ -125,10 +125,11 @@ struct ConfigurationReader {
         }
     }
 
-    private func security(_ root: inout MappingReader, _ site: inout SelfhealConfiguration) {
+    private func security(_ root: inout MappingReader, _ site: inout SelfhealConfiguration, channels: [String]) {
         root.section("security") { security, _ in
             self.skip(UnsupportedKeys.security, &security)
             site.permissions = self.permissions(&security)
+            site.audit = self.audit(&security, channels: channels)
             security.section("ssl") { ssl, _ in
                 let reason = "to trust your own CA, set 'kafka: { tls: { ca_file: … } }'"
                 self.expect("verify_certificates", is: true, &ssl, because: reason)

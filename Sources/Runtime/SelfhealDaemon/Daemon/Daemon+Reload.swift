@@ -43,6 +43,7 @@ extension Daemon {
             monitor.expectMetrics(monitor.configuration)
             monitor.inbox.yield(.reload)
         }
+        await self.engine.recordConfiguration(replacing: old)
         var seen: Set<String> = []
         let names = runbooks.map(\.plan.runbook).filter { seen.insert($0).inserted }.joined(separator: ", ")
         self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
@@ -53,6 +54,7 @@ extension Daemon {
 
     private func keep(_ reason: String) async {
         let text = "The changed configuration is invalid, so the previous one stays in use: \(reason)"
+        await self.engine.recordRefusedConfiguration(because: reason)
         self.log(.error, "configuration_kept", text)
         await self.deliver(MonitorNotice(severity: .critical, runbook: nil, message: text))
     }

@@ -187,6 +187,7 @@ package struct Daemon: Sendable {
     /// Monitors the clusters until the task is cancelled.
     package func run() async throws {
         try await self.engine.pruneAlerts(olderThan: Self.alertMemory)
+        await self.engine.recordConfiguration()
         let loss = try await self.engine.compareNodes()
         var states: [(monitor: Daemon, machine: MonitorMachine, unfinished: [RunSummary])] = []
         for monitor in self.monitors {
@@ -205,6 +206,9 @@ package struct Daemon: Sendable {
             }
             work.addTask { await whole.beat() }
             work.addTask { await whole.pruneOldRuns() }
+            work.addTask { await whole.publishAuditCheckpoints() }
+            work.addTask { await whole.summarizeAnonymousAccesses() }
+            work.addTask { await whole.pruneAuditLog() }
             work.addTask { await self.engine.prepareLocalCommands() }
             if let listener {
                 work.addTask { await whole.keepListening(listener) }

@@ -5,6 +5,7 @@ import HTTPService
 import Monitoring
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// Makes lost alerts visible in the log, the metrics and `watch.channels`.
 extension HTTPRoutes {
@@ -29,6 +30,7 @@ extension HTTPRoutes {
     /// A GET of another route carries no alert and is left out. `request` is `nil` if its head was unreadable.
     func refused(_ request: HTTPRequest?, _ answer: HTTPAnswer, alerts count: Int = 1) -> HTTPAnswer {
         let isForAlerts = request.map { $0.isForAlertmanager || $0.path.hasPrefix("/webhooks/") } ?? false
+        self.engine.countRefusal(of: isForAlerts ? "alert or webhook" : "other request", status: answer.status)
         let isRead = ["GET", "HEAD"].contains(request?.method ?? "")
         guard isForAlerts || !isRead else {
             return answer

@@ -56,6 +56,7 @@ struct HTTPRoutes: Sendable {
 
     func notFound(_ request: HTTPRequest) -> HTTPAnswer {
         guard !WebAPI.owns(request) else {
+            self.engine.countRefusal(of: "other request", status: 404)
             return WebAPI.problem(from: HTTPAnswer(404, "not found; \(WebAPI.prefix)/openapi.json lists the routes"))
         }
         let routes = "/api/v1, /metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME"

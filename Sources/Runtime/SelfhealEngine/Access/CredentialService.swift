@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import AuditLog
 import ControlAPI
 import RunStorage
 import RunVocabulary
@@ -17,9 +18,36 @@ struct CredentialService: Sendable {
     private static let labelLimit = 100
 
     private let stored: StoredList<Credential>
+    private let audit: AuditTrail
 
-    init(store: any Store) {
-        self.stored = StoredList(StateKeys.credentials, in: store)
+    init(audit: AuditTrail) {
+        self.stored = StoredList(StateKeys.credentials, in: audit.store)
+        self.audit = audit
+    }
+
+    /// Changes the credentials, and records each one that is added or removed; without an actor, its holder acted.
+    private func change<Result: Sendable>(
+        by actor: PersonName?,
+        _ body: @Sendable (inout [Credential]) throws -> Result
+    ) async throws -> Result {
+        try await self.stored.change(body) { old, new in
+            let now = self.now
+            func event(_ kind: AuditEvent.Kind, _ credential: Credential) -> AuditEvent {
+                AuditEvent(
+                    kind,
+                    at: now,
+                    by: credential.expiresAt <= now && kind == .credentialRemoved
+                        ? nil : (actor ?? credential.person).text,
+                    [
+                        "type": credential.kind.rawValue, "id": credential.id, "person": credential.person.text,
+                        "label": credential.label.isEmpty ? nil : credential.label,
+                        "expires_at": "\(credential.expiresAt.milliseconds)",
+                    ]
+                )
+            }
+            let removed = Set(old).subtracting(new).map { event(.credentialRemoved, $0) }
+            return try self.audit.rows(removed + Set(new).subtracting(old).map { event(.credentialIssued, $0) })
+        }
     }
 
     private var now: Instant {
@@ -46,7 +74,13 @@ struct CredentialService: Sendable {
                 )
             }
             let holder = try Self.holder(person, askedBy: principal, in: configuration)
-            let (secret, token) = try await self.issue(.token, to: holder, label: label.printable, for: lifetime)
+            let (secret, token) = try await self.issue(
+                .token,
+                to: holder,
+                label: label.printable,
+                for: lifetime,
+                by: principal.name
+            )
             return .credential(
                 secret,
                 note:
@@ -60,7 +94,7 @@ struct CredentialService: Sendable {
                 )
             }
             let holder = try Self.holder(person, askedBy: principal, in: configuration)
-            let code = try await self.issue(.link, to: holder, for: Self.linkLifetime).secret
+            let code = try await self.issue(.link, to: holder, for: Self.linkLifetime, by: principal.name).secret
             return .credential(
                 Secret("\(http.baseURL)/login?code=\(code.reveal())"),
                 note: "this link signs in \(holder.name) once, within \(Self.linkLifetime)\(Self.caveat(holder))"
@@ -82,7 +116,7 @@ struct CredentialService: Sendable {
                 }
             )
         case .revokeToken(let id):
-            try await self.stored.change { all in
+            try await self.change(by: principal.name) { all in
                 guard let index = all.firstIndex(where: { $0.id == id && isOwn($0) }) else {
                     throw ControlFailure(
                         .notFound,
@@ -129,7 +163,8 @@ struct CredentialService: Sendable {
         _ kind: Credential.Kind,
         to holder: Holder,
         label: String = "",
-        for lifetime: Milliseconds
+        for lifetime: Milliseconds,
+        by actor: PersonName? = nil
     ) async throws -> (secret: Secret<String>, credential: Credential) {
         let (secret, now) = (Credential.newSecret(), self.now)
         let credential = Credential(
@@ -141,7 +176,7 @@ struct CredentialService: Sendable {
             createdAt: now,
             expiresAt: now + lifetime
         )
-        try await self.stored.change { all in
+        try await self.change(by: actor) { all in
             all.removeAll { $0.expiresAt <= now }
             if all.count(where: { $0.kind == kind }) >= Self.limit,
                 let oldest = all.firstIndex(where: { $0.kind == kind })
@@ -184,6 +219,7 @@ struct CredentialService: Sendable {
 
     func startSession(withLink code: Secret<String>) async throws -> Session? {
         guard let link = try await self.remove(code, .link), link.expiresAt > self.now else {
+            self.audit.count(anonymous: AccessRecord(principal: nil, operation: "sign-in link", refusal: ""))
             return nil
         }
         let secret = try await self.issue(.session, to: (link.person, link.isListed), for: Self.sessionLifetime).secret
@@ -193,7 +229,7 @@ struct CredentialService: Sendable {
     @discardableResult
     func remove(_ secret: Secret<String>, _ kind: Credential.Kind) async throws -> Credential? {
         let digest = Credential.digest(of: secret)
-        return try await self.stored.change { all in
+        return try await self.change(by: nil) { all in
             all.firstIndex { $0.digest == digest && $0.kind == kind }.map { all.remove(at: $0) }
         }
     }

@@ -49,8 +49,8 @@ package struct OperatorClient: Sendable {
         if case .why = request {
             return .refused(ControlFailure.noDaemon.text)
         }
-        return try await self.askStore { store in
-            try await FreezeStore(store: store).perform(
+        return try await self.askStore(request) { audit in
+            try await FreezeStore(store: audit.store, audit: audit).perform(
                 request,
                 as: self.configuration.localPrincipal,
                 in: self.configuration
@@ -63,8 +63,8 @@ package struct OperatorClient: Sendable {
         if let answer = try await self.ask(request) {
             return answer
         }
-        return try await self.askStore { store in
-            try await CredentialService(store: store).perform(
+        return try await self.askStore(request) { audit in
+            try await CredentialService(audit: audit).perform(
                 request,
                 as: self.configuration.localPrincipal,
                 in: self.configuration
@@ -72,11 +72,16 @@ package struct OperatorClient: Sendable {
         }
     }
 
-    private func askStore(_ body: (any Store) async throws -> ControlResult) async throws(EngineError) -> OperatorAnswer
-    {
+    private func askStore(
+        _ request: some AuditedRequest,
+        _ body: (AuditTrail) async throws -> ControlResult
+    ) async throws(EngineError) -> OperatorAnswer {
         do {
             let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
-            let answer = try await OperatorAnswer { try await body(store) }
+            let audit = try AuditTrail(store: store, configuration: self.configuration)
+            let answer = try await OperatorAnswer {
+                try await audit.recording(request, by: self.configuration.localPrincipal) { try await body(audit) }
+            }
             await store.close()
             return answer
         } catch {
@@ -181,12 +186,16 @@ package struct OperatorClient: Sendable {
             let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
             let run = RunID(try await store.findRun(request.run).id)
             let operatorService = OperatorService(configuration: self.configuration)
+            let audit = try AuditTrail(store: store, configuration: self.configuration)
+            let principal = self.configuration.localPrincipal
             var answer = try await OperatorAnswer {
-                try await operatorService.perform(
-                    request,
-                    as: self.configuration.localPrincipal,
-                    on: StoredRun(id: run, store: store)
-                )
+                try await audit.recording(request, by: principal) {
+                    try await operatorService.perform(
+                        request,
+                        as: principal,
+                        on: StoredRun(id: run, store: store, audit: audit)
+                    )
+                }
             }
             let isOver = try await StoredRun(id: run, store: store).machine().outcome
             await store.close()

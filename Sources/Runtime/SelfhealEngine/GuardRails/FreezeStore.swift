@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import AuditLog
 import ControlAPI
 package import Monitoring
 import RunPlan
@@ -36,12 +37,15 @@ package final class FreezeStore: Sendable {
     private static let maxReasonLength = 1_000
 
     private let store: any Store
+    private let audit: AuditTrail?
     /// `nil` until the store has been read.
     private let knowledge = Mutex<Freezes?>(nil)
     /// Whether a request is being performed; the freezes of single clusters share one stored value.
     private let isBusy = Atomic(false)
 
-    package init(store: any Store) {
+    /// Creates a view of the freezes; `audit` is needed only to change them.
+    package init(store: any Store, audit: AuditTrail? = nil) {
+        self.audit = audit
         self.store = store
     }
 
@@ -94,16 +98,16 @@ package final class FreezeStore: Sendable {
             let now = SystemWallClock().now
             let freeze = Freeze(by: principal.name, because: reason, since: now, cluster: cluster?.clusterName)
             guard let cluster else {
-                try await self.keep(freeze)
+                try await self.keep(freeze, by: principal.name)
                 return .frozen
             }
-            try await self.keep(freeze, under: cluster.home ?? "")
+            try await self.keep(freeze, under: cluster.home ?? "", by: principal.name)
             return .frozenCluster(cluster.clusterName)
         case .unfreeze:
             guard let current = old.all else {
                 throw Self.noFreeze("all clusters", beside: old)
             }
-            try await self.keep(nil)
+            try await self.keep(nil, by: principal.name)
             return .unfrozen(previousState: current.text, remaining: self.known.list.map(\.text))
         case .unfreezeCluster(let name):
             // The cluster may have been renamed or removed since.
@@ -113,7 +117,7 @@ package final class FreezeStore: Sendable {
             guard let current = old.single[key] else {
                 throw Self.noFreeze("cluster \(name) alone", beside: old)
             }
-            try await self.keep(nil, under: key)
+            try await self.keep(nil, under: key, by: principal.name)
             return .unfrozen(previousState: current.text, remaining: [old.all?.text].compactMap { $0 })
         case .why: throw ControlFailure.noDaemon
         }
@@ -130,16 +134,32 @@ package final class FreezeStore: Sendable {
     /// Persists a freeze of all clusters or its end, which then takes effect.
     ///
     /// The caller must have called ``current()``.
-    func keep(_ freeze: Freeze?) async throws {
-        try await self.store.set(StateKeys.freeze, to: freeze)
+    func keep(_ freeze: Freeze?, by person: PersonName) async throws {
+        try await self.store.set(
+            StateKeys.freeze,
+            to: freeze,
+            audit: self.rows(from: self.known.all, to: freeze, by: person)
+        )
         self.knowledge.withLock { $0?.all = freeze }
     }
 
-    private func keep(_ freeze: Freeze?, under key: String) async throws {
+    private func keep(_ freeze: Freeze?, under key: String, by person: PersonName) async throws {
         var single = self.known.single
+        let audit = try self.rows(from: single[key], to: freeze, by: person)
         single[key] = freeze
-        try await self.store.set(StateKeys.clusterFreezes, to: single.isEmpty ? nil : single)
+        try await self.store.set(StateKeys.clusterFreezes, to: single.isEmpty ? nil : single, audit: audit)
         self.knowledge.withLock { [single] in $0?.single = single }
+    }
+
+    private func rows(from old: Freeze?, to new: Freeze?, by person: PersonName) throws -> [AuditRow] {
+        let freeze = new ?? old
+        let event = AuditEvent(
+            new == nil ? .freezeLifted : .freezeSet,
+            at: SystemWallClock().now,
+            by: person.text,
+            ["cluster": freeze?.cluster, "reason": freeze?.because]
+        )
+        return try self.audit?.rows([event]) ?? []
     }
 }
 

@@ -162,6 +162,6 @@ actor LockManager {
     private func show(_ state: RunState, of run: RunID) async throws {
         let now = self.now().milliseconds
         let update = RunUpdate(run: run.text, state: state.rawValue, outcome: nil, updatedAt: now)
-        try await self.store.append([], runUpdate: update)
+        try await self.store.append([], runUpdate: update, audit: [])
     }
 }

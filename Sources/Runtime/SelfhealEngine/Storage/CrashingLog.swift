@@ -25,7 +25,17 @@ struct CrashingLog: RunLog {
     }
 
     func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
-        try await self.log.append(events, to: run, from: sequence, update: update)
+        try await self.append(events, causing: events.map { _ in [] }, to: run, from: sequence, update: update)
+    }
+
+    func append(
+        _ events: [RunEvent],
+        causing effects: [[RunEffect]],
+        to run: RunID,
+        from sequence: Int64,
+        update: RunStatus?
+    ) async throws {
+        try await self.log.append(events, causing: effects, to: run, from: sequence, update: update)
         if (sequence..<sequence + Int64(events.count)).contains(self.record) {
             kill(getpid(), SIGKILL)
         }

@@ -38,7 +38,7 @@ extension Engine {
             let reason = old.map { "\($0.because); also, \(loss.text)" } ?? loss.text
             let new = Freeze(by: old?.by ?? Self.daemonName, because: reason, since: old?.since ?? self.clock.now)
             // Persist the freeze first, so that a crash in between loses only the reason.
-            try await self.freezes.keep(new)
+            try await self.freezes.keep(new, by: Self.daemonName)
             freeze = new
         }
         try await self.store.set(key, to: now)

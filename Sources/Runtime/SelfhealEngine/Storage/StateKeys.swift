@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import AuditLog
 import Monitoring
 import RunPlan
 import RunStorage
@@ -18,6 +19,10 @@ enum StateKeys {
 
     static let credentials = StateKey<[Credential]>(json: "credentials")
     static let idempotencyKeys = StateKey<[KeyedStart]>(json: "idempotency keys")
+
+    /// The audit log's Merkle tree at the last checkpoint.
+    static let auditTree = StateKey<MerkleTree>(json: "audit tree")
+    static let auditPrunedThrough = StateKey<Int64>(json: "audit pruned through")
 
     /// The reason that a trigger started a run; no host has this name, and the key is pruned with the run.
     static func cause(ofRun run: String) -> StateKey<String> {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import AuditLog
 package import RunCore
 package import RunPlan
 package import RunPorts
@@ -14,37 +15,47 @@ package struct StoreLog: RunLog {
         let row: RunRow
         let alert: Int64?
         let settings: [StoreSetting]
+        let audit: [AuditRow]
         let isDone: @Sendable () -> Void
 
         package init(
             row: RunRow,
             alert: Int64?,
             settings: [StoreSetting],
+            audit: [AuditRow] = [],
             isDone: @escaping @Sendable () -> Void
         ) {
             self.row = row
             self.alert = alert
             self.settings = settings
+            self.audit = audit
             self.isDone = isDone
         }
     }
 
     private let store: any Store
+    private let audit: AuditTrail?
     private let founding: NewRun?
 
-    package init(store: any Store, founding: NewRun? = nil) {
+    package init(store: any Store, audit: AuditTrail? = nil, founding: NewRun? = nil) {
+        self.audit = audit
         self.store = store
         self.founding = founding
     }
 
+    package func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
+        try await self.append(events, causing: events.map { _ in [] }, to: run, from: sequence, update: update)
+    }
+
     /// Writes the events in as few calls as the journal's limits allow.
     ///
-    /// They become durable in order, and the update with the last.
+    /// They become durable in order, each with its audit records, and the update with the last.
     ///
     /// One event can begin a thousand effects. None is sent before all records are durable, so a crash between two
     /// calls leaves only effects that have begun or have yet to begin.
     package func append(
         _ events: [RunEvent],
+        causing effects: [[RunEffect]],
         to run: RunID,
         from sequence: Int64,
         update: RunStatus?
@@ -53,11 +64,17 @@ package struct StoreLog: RunLog {
         var bytes = 0
         var records: [JournalRecord] = []
         records.reserveCapacity(min(events.count, JournalLimits.recordsPerAppend))
-        for event in events {
+        var audited: [AuditEvent] = []
+        var actions: [EffectID: Action] = [:]
+        for (event, effects) in zip(events, effects) {
+            for case .act(let action) in effects {
+                actions[action.effect] = action
+            }
             let record = event.record
             bytes += record.body.count
             if records.count == JournalLimits.recordsPerAppend || bytes > JournalLimits.bytesPerAppend {
-                try await self.write(records, nil)
+                try await self.write(records, nil, audited)
+                audited = []
                 records.removeAll(keepingCapacity: true)
                 bytes = record.body.count
             }
@@ -70,14 +87,16 @@ package struct StoreLog: RunLog {
                     body: record.body
                 )
             )
+            audited += AuditEvent.all(of: event, causing: effects, actions: actions, in: run)
             next += 1
         }
-        try await self.write(records, update.map { RunUpdate($0, of: run) })
+        try await self.write(records, update.map { RunUpdate($0, of: run) }, audited)
     }
 
-    private func write(_ records: [JournalRecord], _ update: RunUpdate?) async throws {
+    private func write(_ records: [JournalRecord], _ update: RunUpdate?, _ audited: [AuditEvent]) async throws {
+        let audit = try self.audit?.rows(audited) ?? []
         guard let founding, records.first?.sequence == 1 else {
-            return try await self.store.append(records, runUpdate: update)
+            return try await self.store.append(records, runUpdate: update, audit: audit)
         }
         var row = founding.row
         if let update {
@@ -85,7 +104,13 @@ package struct StoreLog: RunLog {
             row.summary.outcome = update.outcome
             row.summary.updatedAt = update.updatedAt
         }
-        try await self.store.createRun(row, first: records, answering: founding.alert, settings: founding.settings)
+        try await self.store.createRun(
+            row,
+            first: records,
+            answering: founding.alert,
+            settings: founding.settings,
+            audit: founding.audit + audit
+        )
         founding.isDone()
     }
 }

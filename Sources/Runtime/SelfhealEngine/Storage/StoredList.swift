@@ -27,7 +27,12 @@ actor StoredList<Element: Sendable & Equatable> {
     }
 
     /// Changes the list, and returns once the change is durable.
-    func change<Result: Sendable>(_ body: @Sendable (inout [Element]) throws -> Result) async throws -> Result {
+    ///
+    /// `audit` describes the change from the old list to the new one, for the same transaction.
+    func change<Result: Sendable>(
+        _ body: @Sendable (inout [Element]) throws -> Result,
+        audit: @Sendable ([Element], [Element]) throws -> [AuditRow] = { _, _ in [] }
+    ) async throws -> Result {
         if self.isBusy {
             await withCheckedContinuation { self.waiting.append($0) }
         }
@@ -44,7 +49,7 @@ actor StoredList<Element: Sendable & Equatable> {
         var list = self.known ?? []
         let result = try body(&list)
         if list != self.known {
-            try await self.store.set(self.key, to: list)
+            try await self.store.set(self.key, to: list, audit: audit(self.known ?? [], list))
             self.known = list
         }
         return result

@@ -12,8 +12,11 @@ import SystemIO
 package struct StoredRun: ReachableRun {
     package let id: RunID
     private let store: any Store
+    private let audit: AuditTrail?
 
-    init(id: RunID, store: any Store) {
+    /// Creates a run; `audit` is needed only to submit events.
+    init(id: RunID, store: any Store, audit: AuditTrail? = nil) {
+        self.audit = audit
         self.id = id
         self.store = store
     }
@@ -56,10 +59,11 @@ package struct StoredRun: ReachableRun {
             throw EngineError("run \(self.id) has not started; start it with 'selfheal resume \(self.id)'")
         }
         var copy = machine
-        _ = try copy.handle(event)
-        let log = StoreLog(store: self.store)
+        let effects = try copy.handle(event)
+        let log = StoreLog(store: self.store, audit: self.audit)
         try await log.append(
             [event],
+            causing: [effects],
             to: self.id,
             from: Int64(count) + 1,
             update: RunStatus(of: copy, at: endedAt ?? event.moment)

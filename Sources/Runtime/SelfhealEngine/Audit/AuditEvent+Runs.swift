@@ -1,0 +1,153 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import AuditLog
+import RunCore
+import RunPlan
+import RunStorage
+import RunVocabulary
+
+/// Describes runs for the audit log.
+///
+/// The machine's actions hold only references to secrets, and commands' output is left out.
+extension AuditEvent {
+    init(creating run: RunSummary, of binding: RunBinding, cause: String?) {
+        self.init(
+            .runCreated,
+            at: Instant(milliseconds: run.createdAt),
+            by: run.requestedBy,
+            run: run.id,
+            [
+                "runbook": run.runbook, "cluster": binding.inventory.clusterName, "plan": run.planDigest,
+                "parameters": run.parameters, "cause": cause,
+            ]
+        )
+    }
+
+    /// Returns the records of a journal event and its effects; `actions` has the actions that begin in the same batch.
+    static func all(
+        of event: RunEvent,
+        causing effects: [RunEffect],
+        actions: [EffectID: Action],
+        in run: RunID
+    ) -> [AuditEvent] {
+        let own = self.of(event, causing: effects, actions: actions, in: run.text)
+        return (own.map { [$0] } ?? []) + effects.compactMap { self.of($0, at: event.moment, in: run.text) }
+    }
+
+    private static func of(
+        _ event: RunEvent,
+        causing effects: [RunEffect],
+        actions: [EffectID: Action],
+        in run: String
+    ) -> AuditEvent? {
+        switch event {
+        case .began(let effect, let at):
+            return actions[effect].map { AuditEvent(beginning: $0, at: at, in: run) }
+        case .ended(let effect, let report, let at):
+            return AuditEvent(.commandEnded, at: at, run: run, ["id": effect.text, "result": report.ending.auditText])
+        case .voted(let step, let vote, let at):
+            let inputs = vote.inputs.sorted { $0.key < $1.key }.map { JSONMember($0.key, .string($0.value)) }
+            return AuditEvent(
+                .approvalVote,
+                at: at,
+                by: vote.person.text,
+                run: run,
+                [
+                    "step": step.text, "decision": vote.decision.rawValue, "digest": vote.digest,
+                    "roles": vote.roles.joined(separator: ", "), "comment": vote.comment,
+                    "inputs": inputs.isEmpty ? nil : JSON.object(inputs).text,
+                    "voided": vote.voided.isEmpty ? nil : vote.voided.map(\.text).joined(separator: ", "),
+                    "ignored": self.reasonForIgnoring(in: effects),
+                ]
+            )
+        case .cancelRequested(let person, let reason, let at):
+            return AuditEvent(
+                .runCancelled,
+                at: at,
+                by: person.text,
+                run: run,
+                ["reason": reason, "ignored": self.reasonForIgnoring(in: effects)]
+            )
+        case .settled(let step, let settlement, let at):
+            return AuditEvent(
+                .commandSettled,
+                at: at,
+                by: settlement.by.text,
+                run: run,
+                [
+                    "step": step.text, "target": settlement.target?.text, "happened": "\(settlement.happened)",
+                    "reason": settlement.because,
+                ]
+            )
+        case .refused(let reason, let at): return AuditEvent(.runRefused, at: at, run: run, ["reason": reason])
+        case .started, .resumed, .observed, .probed, .notified, .clockReached, .triggerCleared: return nil
+        }
+    }
+
+    private static func of(_ effect: RunEffect, at: Instant, in run: String) -> AuditEvent? {
+        switch effect {
+        case .openGate(let gate):
+            AuditEvent(
+                .approvalRequested,
+                at: at,
+                run: run,
+                ["step": gate.step.text, "message": gate.message, "needed": "\(gate.needed)", "digest": gate.digest]
+            )
+        case .finish(let outcome, let reason):
+            AuditEvent(.runEnded, at: at, run: run, ["outcome": outcome.rawValue, "reason": reason])
+        default: nil
+        }
+    }
+
+    private static func reasonForIgnoring(in effects: [RunEffect]) -> String? {
+        for case .note(.ignored(let ignored)) in effects {
+            guard case .vote(_, _, let refusal) = ignored else {
+                return "the run was not waiting for it"
+            }
+            return refusal.rawValue
+        }
+        return nil
+    }
+
+    private init(beginning action: Action, at: Instant, in run: String) {
+        func text(_ variables: [Action.Variable]) -> String? {
+            variables.isEmpty ? nil : JSON.object(variables.map { JSONMember($0.name, .string($0.value)) }).text
+        }
+        var (environment, input) = (action.setting.environment, action.setting.input)
+        var headers: [Action.Variable] = []
+        let command: String
+        switch action.command {
+        case .arguments(let words): command = JSON.array(words.map { .string($0) }).text
+        case .script(let script, let variables):
+            command = script
+            environment += variables
+        case .request(let request):
+            command = "\(request.method) \(request.url)"
+            (headers, input) = (request.headers, request.body)
+        }
+        self.init(
+            .commandBegan,
+            at: at,
+            run: run,
+            [
+                "id": action.effect.text, "step": action.step.text, "target": action.target?.text, "command": command,
+                "environment": text(environment), "headers": text(headers), "input": input?.value,
+                "become": action.setting.become?.user, "directory": action.setting.directory,
+            ]
+        )
+    }
+}
+
+extension CommandReport.Ending {
+    fileprivate var auditText: String {
+        switch self {
+        case .exited(let status): "status \(status)"
+        case .signalled(let name): "signal \(name)"
+        case .timedOut: "timed out"
+        case .stopped: "stopped"
+        case .notSent(let reason): "not sent: \(reason)"
+        case .inDoubt(let reason, _): "in doubt: \(reason)"
+        }
+    }
+}

@@ -1,0 +1,108 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunPlan
+import RunVocabulary
+
+/// Records the requests that arrive on the control socket.
+struct AuditedControl: ControlAPI {
+    let engine: Engine
+
+    func perform(_ request: OperatorRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
+        try await self.recording(request, by: principal) { try await self.engine.perform(request, as: principal) }
+    }
+
+    func perform(_ request: DaemonRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
+        try await self.recording(request, by: principal) { try await self.engine.perform(request, as: principal) }
+    }
+
+    func perform(_ request: CredentialRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
+        try await self.recording(request, by: principal) { try await self.engine.perform(request, as: principal) }
+    }
+
+    private func recording(
+        _ request: some AuditedRequest,
+        by principal: Principal,
+        _ perform: () async throws -> ControlResult
+    ) async throws(ControlFailure) -> ControlResult {
+        try await ControlFailure.describing {
+            try await self.engine.auditTrail.recording(request, by: principal, perform)
+        }
+    }
+
+    /// Records only a refusal, because a run that starts has its own record.
+    func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
+        let progress = await self.engine.start(order, as: principal)
+        let (audit, runbook) = (self.engine.auditTrail, order.plan.runbook)
+        return AsyncStream<RunProgress> { () async -> RunProgress? in
+            for await element in progress {
+                if case .refused(let failure) = element {
+                    await audit.record(
+                        AccessRecord(principal: principal, operation: "run", refusal: "\(runbook): \(failure.text)")
+                    )
+                }
+                return element
+            }
+            return nil
+        }
+    }
+
+    func log(_ request: LogRequest, as principal: Principal) throws(ControlFailure) -> AsyncStream<String> {
+        var refusal: String?
+        defer {
+            let access = AccessRecord(principal: principal, operation: "logs", refusal: refusal)
+            Task { await self.engine.auditTrail.record(access) }
+        }
+        do throws(ControlFailure) {
+            return try self.engine.log(request, as: principal)
+        } catch {
+            refusal = error.text
+            throw error
+        }
+    }
+}
+
+/// A request that the audit log names after its command.
+protocol AuditedRequest {
+    var operation: String { get }
+    var auditedRun: String? { get }
+}
+
+extension OperatorRequest: AuditedRequest {
+    var operation: String {
+        switch self {
+        case .question: "show question"
+        case .vote(_, _, let decision, _, _, _, _): decision == .granted ? "approve" : "deny"
+        case .cancel: "cancel"
+        case .settle: "settle"
+        }
+    }
+
+    var auditedRun: String? { self.run }
+}
+
+extension DaemonRequest: AuditedRequest {
+    var operation: String {
+        switch self {
+        case .freeze: "freeze"
+        case .unfreeze, .unfreezeCluster: "unfreeze"
+        case .why: "why"
+        }
+    }
+
+    var auditedRun: String? { nil }
+}
+
+extension CredentialRequest: AuditedRequest {
+    var operation: String {
+        switch self {
+        case .createToken: "token create"
+        case .listTokens: "token list"
+        case .revokeToken: "token revoke"
+        case .loginLink: "login-link"
+        }
+    }
+
+    var auditedRun: String? { nil }
+}

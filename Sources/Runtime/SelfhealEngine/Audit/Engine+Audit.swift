@@ -1,0 +1,104 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import AuditLog
+package import ControlAPI
+import Notifications
+import RunCore
+import RunPlan
+import RunStorage
+import RunVocabulary
+package import SelfhealConfiguration
+import SystemIO
+
+/// The audit log's operations for remote callers and for the daemon.
+extension Engine {
+    package func audit(_ query: AuditQuery, as principal: Principal) async throws(ControlFailure) -> AuditPage {
+        try principal.require(.audit, on: Permission.everything)
+        return try await ControlFailure.describing { try await self.auditTrail.search(query) }
+    }
+
+    package func record(_ access: AccessRecord) async {
+        await self.auditTrail.record(access)
+    }
+
+    /// Counts a refusal of an unauthenticated caller; `operation` must contain no text that the caller chose.
+    package func countRefusal(of operation: String, status: Int?) {
+        self.auditTrail.count(
+            anonymous: AccessRecord(principal: nil, operation: operation, status: status, refusal: "")
+        )
+    }
+
+    package func summarizeAnonymousAccesses() async {
+        await self.auditTrail.summarizeAnonymousAccesses()
+    }
+
+    /// Records who may do what under the current configuration, even if it has just turned the audit log off.
+    package func recordConfiguration(replacing old: SelfhealConfiguration? = nil) async {
+        let (new, policy) = (self.configuration, self.auditTrail.policy)
+        guard new.audit.isEnabled || old?.audit.isEnabled == true else {
+            return
+        }
+        let people = new.people.map { JSONMember($0.name.text, .array($0.roles.map { .string($0) })) }
+        let permissions = new.permissions?.sorted { $0.key < $1.key }.map { role, granted in
+            JSONMember(role, .array(granted.map { .string($0.text) }))
+        }
+        let audit: JSON = [
+            "enabled": .bool(new.audit.isEnabled), "log_all_access": .bool(new.audit.logsAllAccess),
+            "log_failed_attempts": .bool(new.audit.logsFailedAttempts),
+            "retention_days": .int(Int64(new.audit.retentionDays)),
+            "encryption_at_rest": .bool(new.audit.isEncrypted),
+            "channels": .array(new.audit.channels.map { .string($0) }),
+        ]
+        let event = AuditEvent(
+            old == nil ? .configurationLoaded : .configurationReloaded,
+            at: self.clock.now,
+            [
+                "people": JSON.object(people).text, "permissions": permissions.map { JSON.object($0).text },
+                "audit": audit.text,
+            ]
+        )
+        try? await self.store.appendAudit([event.row(encryptedBy: policy.cipher ?? self.formerCipher(old))], with: nil)
+    }
+
+    /// Returns the cipher of a configuration that encrypted its records.
+    private func formerCipher(_ old: SelfhealConfiguration?) throws -> AuditCipher? {
+        old?.audit.isEncrypted == true ? try old?.auditKeys.cipher(creating: false) : nil
+    }
+
+    package func recordRefusedConfiguration(because reason: String) async {
+        await self.auditTrail.record(AuditEvent(.configurationRefused, at: self.clock.now, ["reason": reason]))
+    }
+
+    /// Signs the audit log if it has new records, and returns the checkpoint.
+    package func signAuditCheckpoint() async throws -> String? {
+        try await self.auditTrail.signCheckpoint()
+    }
+
+    /// Sends a checkpoint to `security.audit.channels`, and returns a message for each channel that failed.
+    package func publish(checkpoint note: String) async throws -> [String] {
+        let policy = self.auditTrail.policy
+        let announcement = ChannelNotifier.Announcement(
+            id: "audit-\(ContentDigest(of: note.utf8).short)",
+            runbook: "audit",
+            title: "Selfheal audit checkpoint",
+            severity: .info,
+            message: "\(note)\nKey: \(try policy.keys.signer().key.text)"
+        )
+        return await self.messenger.announce(announcement, on: policy.settings.channels, at: self.clock.now).compactMap
+        { delivery in
+            delivery.failure.map { "channel '\(delivery.channel)': \($0)" }
+        }
+    }
+
+    /// Prunes a bounded part of the expired audit records, and returns whether there were any.
+    package func pruneSomeAuditRecords() async throws -> Bool {
+        self.configuration.audit.isEnabled ? try await self.auditTrail.pruneSome(at: self.clock.now) : false
+    }
+}
+
+extension SelfhealConfiguration {
+    package var auditKeys: AuditKeys {
+        AuditKeys(directory: self.audit.keyDirectory ?? self.storeDirectory)
+    }
+}

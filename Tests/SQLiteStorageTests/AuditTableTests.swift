@@ -1,0 +1,69 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunStorage
+import SQLiteStorage
+import Synchronization
+import Testing
+
+@Suite struct AuditTableTests {
+    private struct PowerLoss: Error {}
+
+    private static func rows(_ body: String) -> [AuditRow] {
+        [AuditRow(at: 1, hash: "hash", body: body)]
+    }
+
+    @Test(arguments: 0..<4)
+    func `a change and its audit record are both stored or both lost`(commits: Int) async throws {
+        let place = TemporaryStore()
+        let done = Atomic(0)
+        let faults = StoreFaults(beforeCommit: {
+            if done.add(1, ordering: .relaxed).oldValue >= commits {
+                throw PowerLoss()
+            }
+        })
+        let store = try place.open(faults: faults)
+        try? await store.createRun(.sample("a"), audit: Self.rows("run"))
+        try? await store.append([.sample("a", 1)], audit: Self.rows("record"))
+        try? await store.appendAudit(Self.rows("setting"), with: StoreSetting(key: "freeze", value: "on"))
+        await store.close()
+        let reopened = try place.open()
+        let runs = try await reopened.runs(.unfinished)
+        let settings = try await reopened.setting("freeze") == nil ? 0 : 1
+        #expect(runs.count + Int(runs.first?.recordCount ?? 0) + settings == commits)
+        let bodies = try await reopened.auditRows(.after(0)).compactMap(\.body)
+        #expect(bodies == Array(["run", "record", "setting"].prefix(commits)))
+        await reopened.close()
+    }
+
+    @Test func `audit records share the flush of their change, and a refused change has none`() async throws {
+        let place = TemporaryStore()
+        let commits = Atomic(0)
+        let store = try place.open(faults: StoreFaults(beforeCommit: { commits.add(1, ordering: .relaxed) }))
+        try await store.createRun(.sample("a"), audit: Self.rows("run"))
+        try await store.append([.sample("a", 1)], audit: Self.rows("first") + Self.rows("second"))
+        let count = commits.load(ordering: .relaxed)
+        #expect(count == 2)
+        await #expect(throws: StoreError.self) { try await store.append([.sample("a", 5)], audit: Self.rows("gap")) }
+        await #expect(throws: StoreError.self) { try await store.createRun(.sample("a"), audit: Self.rows("again")) }
+        #expect(try await store.auditRows(.before(.max)).map(\.number) == [3, 2, 1])
+        await store.close()
+    }
+
+    @Test func `a store of schema 3 is read as it is, and migrated by an engine`() async throws {
+        let place = TemporaryStore()
+        let first = try place.open()
+        try await first.createRun(.sample("a"), first: [.sample("a", 1)])
+        await first.close()
+        try RawSQLite.execute("DROP TABLE audit; PRAGMA user_version = 3", at: place.database)
+        let reader = try place.open(.readOnly)
+        #expect(try await reader.records(of: "a") == [.sample("a", 1)])
+        #expect(try await reader.auditRows(.after(0)).isEmpty)
+        #expect(await StoreStatus.of(directory: place.directory).state == .there(schema: 3, runs: 1, unfinished: 1))
+        let engine = try place.open()
+        try await engine.append([.sample("a", 2)], audit: Self.rows("new"))
+        #expect(try await reader.auditRows(.after(0)).map(\.body) == ["new"])
+        await reader.close()
+        await engine.close()
+    }
+}
