@@ -103,7 +103,7 @@ import Testing
             await copy.close()
             files.append(bytes)
         }
-        
+
         #expect(files.map { log.firstBadRecord(in: $0) } == [nil, nil])
         #expect(files.map { log.firstBadRecord(in: $0, published: older) } == [9, 7])
         #expect(try await log.verdictsOfScript(on: files + [export], published: older) == [9, 7, nil])

@@ -160,6 +160,10 @@ import Testing
         let kinds = try await Self.export(of: site).records.compactMap { $0["kind"]?.stringValue }
         #expect(kinds == Array(all.prefix((record + 1) / 2 * 2)))
         _ = try await site.project.run("resume")
-        #expect(try await Self.export(of: site).records.compactMap { $0["kind"]?.stringValue } == all)
+        // A command that had begun was never sent, and so gets a second attempt.
+        let retry = record < 5 ? ["command.began", "command.ended"] : []
+        let expected: [String] = Array(all.dropLast()) + retry + ["run.ended"]
+        let resumed = try await Self.export(of: site).records.compactMap { $0["kind"]?.stringValue }
+        #expect(resumed == expected)
     }
 }

@@ -29,7 +29,8 @@ package struct AuditVerifier {
     private var count = 0
     /// The leaf hashes, one after another.
     private var leaves: [UInt8] = []
-    private var checkpoints: [Checkpoint] = []
+    /// The checkpoints among the records, whose signatures are checked last because that is slow.
+    private var notes: [(text: String, record: Int)] = []
     private var pruned: [Int] = []
     /// The last record that the log itself says was pruned.
     private var prunedThrough = 0
@@ -79,18 +80,18 @@ package struct AuditVerifier {
             else {
                 throw AuditFailure(number, "it does not match its hash")
             }
-            try self.interpret(record, number)
+            self.interpret(record, number)
         }
         self.leaves += hash
         self.count = number
     }
 
-    private mutating func interpret(_ record: ArraySlice<UInt8>, _ number: Int) throws(AuditFailure) {
+    private mutating func interpret(_ record: ArraySlice<UInt8>, _ number: Int) {
         func detail(_ name: String) -> String {
             (try? JSON(parsing: Array(record)))?["details"]?[name]?.stringValue ?? ""
         }
         if record.starts(with: Self.checkpointPrefix) {
-            self.checkpoints.append(try Checkpoint(note: detail("note"), keys: self.keys, record: number))
+            self.notes.append((detail("note"), number))
         } else if record.starts(with: Self.prunedPrefix) {
             self.prunedThrough = max(self.prunedThrough, Int(detail("through")) ?? 0)
         }
@@ -104,7 +105,11 @@ package struct AuditVerifier {
         if let number = self.pruned.first(where: { $0 > self.prunedThrough }) {
             throw AuditFailure(number, "its content is missing, and the log does not say that it was pruned")
         }
-        try self.compare(with: self.checkpoints + [last])
+        var checkpoints = [last]
+        for note in self.notes {
+            checkpoints.append(try Checkpoint(note: note.text, keys: self.keys, record: note.record))
+        }
+        try self.compare(with: checkpoints)
         // These come second: if only they differ, the log was signed again, and its own checkpoints prove nothing.
         try self.compare(with: published)
         guard last.size == self.count else {
@@ -143,7 +148,8 @@ package struct AuditVerifier {
     {
         let lines = proof.lines
         guard let gap = lines.firstIndex(of: ""), gap >= 3, lines[0] == AuditExporter.proofHeader,
-            lines[1].hasPrefix("extra "), let record = Base64.exactBytes(lines[1].dropFirst(6)),
+            lines[1].hasPrefix("extra "),
+            let record = Base64.canonicalBytes(lines[1].dropFirst(6), limit: self.lineLimit),
             let index = Int(lines[2].dropFirst(6)), (0..<Int.max).contains(index), lines[2] == "index \(index)"
         else {
             throw AuditFailure(nil, "the proof is malformed")

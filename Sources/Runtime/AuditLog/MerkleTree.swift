@@ -81,9 +81,9 @@ package struct MerkleTree: Hashable, Sendable, Codable {
 }
 
 extension Base64 {
-    /// Decodes text that no other text decodes like, so that every change to it is noticed.
-    static func exactBytes(_ text: some StringProtocol, count: Int? = nil) -> [UInt8]? {
-        self.bytes(text).flatMap { self.text($0) == text && $0.count == count ?? $0.count ? $0 : nil }
+    /// Decodes the canonical text of exactly `count` bytes.
+    static func exactBytes(_ text: some StringProtocol, count: Int) -> [UInt8]? {
+        self.canonicalBytes(text, limit: count).flatMap { $0.count == count ? $0 : nil }
     }
 }
 

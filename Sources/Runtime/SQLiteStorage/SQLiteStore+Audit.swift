@@ -17,8 +17,8 @@ extension SQLiteStore {
 
     package func auditRows(_ range: AuditRange) async throws(StoreError) -> [AuditRow] {
         try await self.read { database in
-            // A reader does not migrate the store.
-            guard try database.tableExists("audit") else {
+            // A reader does not migrate the store, but an engine can do so at any time.
+            guard try StoreSchema.inspect(database, path: self.path) >= StoreSchema.firstWithAudit else {
                 return []
             }
             let (condition, number): (String, Int64) =

@@ -108,6 +108,7 @@ enum StoreSchema {
     static var version: Int { steps.count }
     /// The oldest version that can be read without a migration; its audit log is empty.
     static let oldestReadable = 3
+    static let firstWithAudit = 4
 
     /// Brings an empty or older database to the version this engine knows, in one transaction.
     static func migrate(_ database: Database, path: String) throws {
