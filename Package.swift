@@ -168,6 +168,7 @@ let package = Package(
                 "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),
+        module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
         module("Runtime/RunStorage", ["RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
@@ -175,10 +176,11 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
-                "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
-                "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource",
-                "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
+                "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests",
+                "HostCommands", "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor",
+                "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
+                "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI",
+                "SystemIO",
             ]
         ),
         module(
@@ -249,8 +251,8 @@ let package = Package(
         executable(
             "CLI/selfheal",
             [
-                "ArgumentParser", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer", "Doctor",
-                "DoctorChecks", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster",
+                "ArgumentParser", "AuditLog", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer",
+                "Doctor", "DoctorChecks", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster",
                 "LanguageServer", "LiveProbes", "Logging", "Monitoring", "Notifications", "Probes", "ProjectFiles",
                 "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
                 "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
@@ -275,8 +277,8 @@ let package = Package(
             "Benchmarks/EngineBenchmark",
             [
                 "HostCommands", "LiveProbes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
-                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient", "SelfhealEngine",
-                "SystemIO",
+                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient",
+                "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
         executable(
@@ -322,6 +324,13 @@ let package = Package(
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
                 "HostCommands", "LabBrokers", "LiveProbes", "Probes", "RunCore", "RunPlan", "RunPorts", "RunStorage",
                 "RunVocabulary", "SQLiteStorage", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
+            ]
+        ),
+        tests(
+            "AuditLogTests",
+            [
+                "AuditLog", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
+                "selfheal",
             ]
         ),
         tests("CELExpressionsTests", ["CELExpressions"]),

@@ -44,6 +44,11 @@ package protocol RemoteControl: ControlAPI {
         _ options: SimulationOptions,
         as principal: Principal
     ) async throws(ControlFailure) -> SimulationSummary
+    // MARK: Audit log
+
+    func audit(_ query: AuditQuery, as principal: Principal) async throws(ControlFailure) -> AuditPage
+    /// Records an access, and returns once it is durable; those of unauthenticated callers are only counted.
+    func record(_ access: AccessRecord) async
 
     // MARK: Starting
 
