@@ -53,6 +53,19 @@ import Testing
         }
     }
 
+    @Test func `the audit page finds the console's own refusals, and shows their text as text`() async throws {
+        let site = try Site("\(Site.people)\nsecurity: { rbac: { permissions: { sre: ['*:*'] } } }")
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (lin, vic) = (try await site.signIn("lin"), try await site.signIn("vic"))
+        #expect(try await site.page("/runs", nil, as: vic).status == 403)
+        #expect(try await site.project.run("freeze", "--reason", "<b>release</b>").status == 0)
+        let refusals = try await site.page("/audit?actor=vic", nil, as: lin).html
+        #expect(refusals.contains("GET /runs") && refusals.contains("403") && !refusals.contains("release"))
+        let freezes = try await site.page("/audit?text=release", nil, as: lin).html
+        #expect(freezes.contains("&lt;b&gt;release") && !freezes.contains("<b>"))
+    }
+
     @Test func `a link signs in once, only by POST, and a notification links to the approval page`() async throws {
         let runbook = """
             runbook: clean

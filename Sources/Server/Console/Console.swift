@@ -69,6 +69,7 @@ package struct Console: Sendable {
             Route("POST", "/runbooks/{runbook}/plan", .permission(.read)) { try await self.runbookPage($0) },
             Route("POST", "/runbooks/{runbook}/simulate", .permission(.read)) { try await self.simulate($0) },
             Route("POST", "/runbooks/{runbook}/start", .permission(.start)) { try await self.start($0) },
+            Route("GET", "/audit", .permission(.audit)) { try await self.auditPage($0) },
         ]
     }
 
@@ -87,6 +88,24 @@ package struct Console: Sendable {
 
     @concurrent private func answer(_ request: HTTPRequest, by route: Route) async -> HTTPAnswer {
         var visit = Visit(request: request)
+        var refusal: String?
+        let answer = await self.answer(&visit, by: route, refusal: &refusal)
+        // The sign-in page and the assets are public, and a successful sign-in has its own record.
+        if visit.isSignedIn || answer.status >= 400 {
+            let principal = visit.isSignedIn ? visit.principal : nil
+            await self.control.recordAccess(
+                request,
+                route: route.path,
+                by: principal,
+                status: answer.status,
+                reason: refusal
+            )
+        }
+        return answer
+    }
+
+    private func answer(_ visit: inout Visit, by route: Route, refusal: inout String?) async -> HTTPAnswer {
+        let request = visit.request
         do {
             if route.rule != .anyone {
                 guard let session = request.cookie(Authenticator.sessionCookie),
@@ -106,6 +125,7 @@ package struct Console: Sendable {
             return try await route.handle(visit)
         } catch {
             let failure = error as? ControlFailure ?? ControlFailure(.unavailable, "\(error)")
+            refusal = failure.detail
             let title = [403: "Not allowed", 404: "Not found", 503: "Unavailable"][failure.httpStatus] ?? "Refused"
             return visit.page("failure", title: title, ["detail": failure.detail], status: failure.httpStatus)
         }

@@ -28,7 +28,7 @@ struct Visit: Sendable {
         self.request.query[name].flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    private var isSignedIn: Bool {
+    var isSignedIn: Bool {
         self.principal.authentication != .anonymous
     }
 
@@ -77,6 +77,7 @@ struct Visit: Sendable {
         fields["pageTitle"] = title
         fields["live"] = live.map { self.root + $0 }
         fields["user"] = self.isSignedIn ? self.principal.name.text : nil
+        fields["mayAudit"] = self.principal.may(.audit, on: nil)
         fields["token"] = fields["token"] ?? self.formToken
         fields["confirmation"] = self[query: "done"].flatMap { Self.confirmations[$0] }
         guard let content = Templates.render(template, fields) else {

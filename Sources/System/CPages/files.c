@@ -11,6 +11,9 @@ static const cpages_file files[] = {
 {"console/approval.mustache", (const unsigned char[]){
 #embed "../../../console/approval.mustache" suffix(,)
 0}},
+{"console/audit.mustache", (const unsigned char[]){
+#embed "../../../console/audit.mustache" suffix(,)
+0}},
 {"console/console.css", (const unsigned char[]){
 #embed "../../../console/console.css" suffix(,)
 0}},

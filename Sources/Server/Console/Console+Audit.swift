@@ -1,0 +1,40 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import HTTPService
+import RunVocabulary
+
+extension Console {
+    private static let auditFilters = ["text", "kind", "actor", "run"]
+
+    /// Shows a page of the audit log.
+    ///
+    /// It is not live, because every update would add a record.
+    func auditPage(_ visit: Visit) async throws -> HTTPAnswer {
+        let query = AuditQuery(
+            text: visit[query: "text"],
+            kind: visit[query: "kind"],
+            actor: visit[query: "actor"],
+            run: visit[query: "run"],
+            before: visit[query: "before"].flatMap { Int($0) }.map { max($0, 0) }
+        )
+        let page = try await self.control.audit(query, as: visit.principal)
+        let filters = Self.auditFilters.map { "\($0)=\((visit[query: $0] ?? "").percentEncoded)" }.joined(
+            separator: "&"
+        )
+        let records = page.records.map { record -> Fields in
+            [
+                "number": record.number, "at": Fields.time(record.at), "what": record.kind,
+                "who": record.actor.printable,
+                "id": record.run?.printable, "details": Fields.pairs(record.details),
+            ]
+        }
+        let fields: Fields = [
+            "isAudit": true, "records": records, "hasRecords": !records.isEmpty,
+            "older": page.next.map { "audit?\(filters)&before=\($0)" },
+            "text": query.text, "kind": query.kind, "actor": query.actor, "run": query.run,
+        ]
+        return visit.page("audit", title: "Audit log", fields)
+    }
+}
