@@ -24,12 +24,10 @@ extension Simulation {
         guard !self.assumedFields.isEmpty else {
             return
         }
-        if self.stepReads[key.stepName] == nil {
-            let plan = self.plan
-            let states = plan.states.map(\.state).filter { $0.step == key.stepName }
-            self.stepReads[key.stepName] = states.map { StepReads(of: $0, in: plan) }
+        if self.stepReads == nil {
+            self.stepReads = StepReadsCache(of: self.plan)
         }
-        for reads in self.stepReads[key.stepName] ?? [] {
+        for reads in self.stepReads?.reads(of: key.stepName) ?? [] {
             for source in reads.steps.sorted() {
                 let fields = (self.assumedFields[source] ?? []).intersection(reads.words).sorted()
                 guard !fields.isEmpty else {

@@ -89,7 +89,7 @@ package struct Simulation {
     var path: [StepKey] = []
     /// By step: the fields of its results that the scenario did not give.
     var assumedFields: [StepName: Set<String>] = [:]
-    var stepReads: [StepName: [StepReads]] = [:]
+    var stepReads: StepReadsCache?
     var assumptions: [String] = []
     private var moments: [SimulationResult.Moment] = []
     /// Whether a vote is being handled, which distinguishes an answered gate from one that timed out.

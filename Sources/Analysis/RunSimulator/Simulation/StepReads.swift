@@ -14,7 +14,11 @@ package struct StepReads: Sendable {
     ///
     /// Messages are left out, because they decide nothing.
     package init(of state: PlanState, in plan: Plan) {
-        var open = state.decidingExpressions
+        self.init(of: state.decidingExpressions, definitions: StepReadsCache.definitions(in: plan.states.map(\.state)))
+    }
+
+    fileprivate init(of expressions: [CELExpression], definitions: [String: [CELExpression]]) {
+        var open = expressions
         var followed: Set<String> = []
         while let expression = open.popLast() {
             let words = expression.text.split { !($0.isLetter || $0.isNumber || $0 == "_") }
@@ -25,9 +29,46 @@ package struct StepReads: Sendable {
                 }
             }
             for name in expression.freeNames where followed.insert(name).inserted {
-                open += plan.states.flatMap { $0.state.action.definitions(of: name) }
+                open += definitions[name] ?? []
             }
         }
+    }
+}
+
+/// The reads of a plan's steps, computed on demand.
+///
+/// A runbook that is called many times repeats its steps in the plan, so equal expressions are followed only once.
+struct StepReadsCache: Sendable {
+    private let states: [StepName: [PlanState]]
+    private let definitions: [String: [CELExpression]]
+    private var known: [StepName: [StepReads]] = [:]
+
+    init(of plan: Plan) {
+        let states = plan.regions.flatMap(\.states)
+        self.states = Dictionary(grouping: states, by: \.step)
+        self.definitions = Self.definitions(in: states)
+    }
+
+    /// Returns the reads of each different step with this name.
+    mutating func reads(of step: StepName) -> [StepReads] {
+        if let known = self.known[step] {
+            return known
+        }
+        var seen: Set<[String]> = []
+        let reads = (self.states[step] ?? []).map(\.decidingExpressions).filter { seen.insert($0.map(\.text)).inserted }
+            .map { StepReads(of: $0, definitions: self.definitions) }
+        self.known[step] = reads
+        return reads
+    }
+
+    /// Returns the different expressions that define each variable.
+    fileprivate static func definitions(in states: [PlanState]) -> [String: [CELExpression]] {
+        var definitions: [String: [CELExpression]] = [:]
+        for (name, expression) in states.flatMap(\.action.definitions)
+        where definitions[name]?.contains(where: { $0.text == expression.text }) != true {
+            definitions[name, default: []].append(expression)
+        }
+        return definitions
     }
 }
 
@@ -62,10 +103,10 @@ extension PlanState {
 }
 
 extension PlanAction {
-    fileprivate func definitions(of variable: String) -> [CELExpression] {
+    fileprivate var definitions: [(name: String, expression: CELExpression)] {
         switch self {
-        case .set(let values): values.filter { $0.name == variable }.map(\.value.cel)
-        case .forEach(let loop) where loop.name == variable: [loop.elements.cel]
+        case .set(let values): values.map { ($0.name, $0.value.cel) }
+        case .forEach(let loop): [(loop.name, loop.elements.cel)]
         default: []
         }
     }
