@@ -27,7 +27,7 @@ cases:
     expect: { outcome: failed, path: [..., not_done] }
 
   - case: a connector is controlled through Kafka Connect
-    cluster: { nodes: { mirror1: { labels: { connect_url: "http://connect:8083", connectors: source } } } }
+    cluster: { nodes: { mirror1: { roles: mirror, labels: { connect_url: "http://connect:8083", connectors: source } } } }
     parameters: { action: stop }
     answers: [{ http: /connectors/source/status, body: '{"connector": {"state": "RUNNING"}, "tasks": [{"state": "RUNNING"}]}' }]
     table:
@@ -42,11 +42,11 @@ cases:
       - { row: Connect is silent, answers: [{ http: /connectors/source/stop, silent: true }], expect: { outcome: failed } }
 
   - case: a datacenter without a mirror is refused
-    cluster: { nodes: { mirror1: { datacenter: east } } }
+    cluster: { nodes: { mirror1: { roles: mirror, datacenter: east } } }
     expect: { outcome: failed, reason: no node of west has the role mirror }
 
   - case: a Connect cluster without connectors is refused
-    cluster: { nodes: { mirror1: { labels: { connect_url: "http://connect:8083" } } } }
+    cluster: { nodes: { mirror1: { roles: mirror, labels: { connect_url: "http://connect:8083" } } } }
     expect: { outcome: failed, reason: needs the label connectors }
 
 cannot_be_walked:

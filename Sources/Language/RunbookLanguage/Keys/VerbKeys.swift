@@ -20,7 +20,8 @@ extension KeyTable {
                 .either(.int(1...Int.max), .string(matching: #"^[1-9][0-9]*(\.\.[1-9][0-9]*)?$"#, label: "range")),
                 "The number of targets, such as 3 or 1..3. Any other number is refused."
             ),
-        ]
+        ],
+        rules: [.key("expect_targets", needs: "targets")]
     )
 
     static let probe = KeyTable("probe", including: [.targeting, .probeKinds], [])
