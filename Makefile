@@ -1,5 +1,7 @@
 # make demo            breaks a ZooKeeper ensemble and shows the daemon detecting and fixing it; CASE=data shows a data loss instead
 # make demo CASE=cascade   kills two of three brokers; with KAFKA_HOME=DIR they are real, and the demo counts lost records
+# make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
+# make test-failover   runs every fault story of the failover with etcd and with Consul (docs/failover.md)
 # make test            runs every test, including those with real servers
 # make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/lab.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/install.md)
@@ -18,7 +20,7 @@
 #                      It also runs the verifier's tests with full-size clusters and all mutants
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka check build release install package test-package bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover check build release install package test-package bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
 CASE ?= quorum
@@ -29,7 +31,17 @@ BINARY = $(RELEASE)
 
 demo: packages-demo
 	$(SWIFT) build --product selfheal
+ifeq ($(CASE),failover)
+	scripts/packages failover
+	scripts/failover-lab demo
+else
 	.build/debug/selfheal lab demo --story $(CASE) $(if $(filter cascade,$(CASE)),$(if $(KAFKA_HOME),--kafka '$(KAFKA_HOME)'))
+endif
+
+test-failover: packages-test
+	$(SWIFT) build --product selfheal
+	scripts/failover-lab all
+	scripts/failover-lab --consul all
 
 incidents: packages-demo
 	$(SWIFT) build --product selfheal

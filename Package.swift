@@ -387,7 +387,10 @@ let package = Package(
         ),
         tests("PostgresClientTests", ["PostgresClient", "RunVocabulary", "TestSupport"]),
         tests("SQLiteStorageTests", ["RunStorage", "SQLiteStorage"]),
-        tests("RunPlanTests", ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookSource"]),
+        tests(
+            "RunPlanTests",
+            ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
+        ),
         tests("RunReplayTests", ["RunCore", "RunExecutor", "RunPlan", "RunReplay", "RunTestSupport", "RunVocabulary"]),
         tests(
             "RunSimulatorTests",

@@ -40,9 +40,9 @@ settings:
     description: A shell command that exits 0 when a restarted client works
 
 targets:
-  consumers: { role: kafka_consumer }
-  producers: { role: kafka_producer }
-  control: { role: failover_control }
+  consumers: { role: kafka_consumer, cluster: "*" }
+  producers: { role: kafka_producer, cluster: "*" }
+  control: { role: failover_control, cluster: "*" }
 
 deadline: 2h
 

@@ -34,8 +34,8 @@ settings:
     description: The directory for the firewall's rules, from which a node loads them after a reboot
 
 targets:
-  firewalls: { role: fence }
-  control: { role: failover_control }
+  firewalls: { role: fence, cluster: "*" }
+  control: { role: failover_control, cluster: "*" }
 
 deadline: 1h
 
@@ -166,7 +166,7 @@ steps:
     set:
       problems: >-
         steps.inspect.results.filter(r, r.problem != '' || r.exit_status != (parameters.action == 'unfence' ? 1 : 0))
-        .map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : ('exit status ' + string(r.exit_status) + ' ' + r.stderr).trim()))
+        .map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : ('exit status ' + string(r.exit_status) + ' ' + r.stderr.split('\n')[0]).trim()))
   - id: decide
     choose:
       - when: size(problems) == 0

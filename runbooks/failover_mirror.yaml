@@ -20,7 +20,7 @@ parameters:
   datacenter: { type: string, description: The datacenter that the mirror copies into and runs in }
 
 targets:
-  mirrors: { role: mirror, datacenter: "${{ parameters.datacenter }}" }
+  mirrors: { role: mirror, cluster: "${{ parameters.datacenter }}" }
 
 deadline: 30m
 

@@ -18,7 +18,7 @@ parameters:
   period: { type: duration, default: 0s, description: How long the brokers must stay isolated }
 
 targets:
-  witnesses: { role: witness }
+  witnesses: { role: witness, cluster: "*" }
 
 deadline: 24h
 

@@ -21,6 +21,9 @@
 #
 # For only-here and caught-up, any other exit status means unknown. The mirror hosts need the services 'mirror_back'
 # (secondary to primary) and 'mirror_maker' (primary to secondary).
+#
+# If the configuration has two clusters and a coordinator, Selfheal runs the steps of cluster_failback in place of these,
+# and needs none of the programs. An edited copy of this file always runs as it is.
 runbook: multi_dc_failback
 title: Fail back to the repaired primary datacenter
 severity: warning

@@ -29,6 +29,9 @@
 #
 # For can-reach and would-lose, any other exit status means unknown. Every program must be safe to repeat. Failing back
 # is a separate runbook, and never automatic.
+#
+# If the configuration has two clusters and a coordinator, Selfheal runs the steps of cluster_failover in place of these,
+# and needs none of the programs. An edited copy of this file always runs as it is.
 runbook: multi_dc_failover
 title: Fail over from an isolated primary datacenter to the secondary
 severity: critical

@@ -1,8 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import RunPlan
 import RunbookCompiler
+import RunbookLanguage
 import RunbookSource
 import Testing
 
@@ -12,7 +14,11 @@ func plan(
     path: String = "runbook.yaml",
     at location: Testing.SourceLocation = #_sourceLocation
 ) throws -> Plan {
-    let checked = CheckedRunbook(path: path, text: text)
+    let shipped = RunbookLoader { name in
+        let text = try? String(contentsOf: ShippedRunbookTests.directory.appending(path: name), encoding: .utf8)
+        return text.map { SourceFile(path: name, text: $0) }
+    }
+    let checked = CheckedRunbook(path: path, text: text, loader: shipped)
     let rendered = checked.diagnostics.map { checked.file.render($0) }.joined(separator: "\n")
     return try #require(checked.plan, "\(rendered)", sourceLocation: location)
 }

@@ -32,7 +32,8 @@ enum TestFixture {
         let file = SourceFile(path: path, text: text)
         let document = YAMLDocument.parse(file)
         let (syntax, shape) = RunbookParser.parse(try #require(document.root))
-        let compiled = RunbookCompiler.compile(try #require(syntax), path: path)
+        let loader = RunbookLoader { path in (try? self.text(path)).map { SourceFile(path: path, text: $0) } }
+        let compiled = RunbookCompiler.compile(try #require(syntax), path: path, loader: loader)
         let diagnostics = document.diagnostics + shape + compiled.diagnostics
         let complaints = DiagnosticRenderer(files: [file]).render(diagnostics)
         #expect(!diagnostics.hasErrors, "\(complaints)")

@@ -3,6 +3,7 @@
 
 import Foundation
 import RunbookCompiler
+import RunbookLanguage
 import RunbookSource
 import Testing
 
@@ -66,7 +67,9 @@ import Testing
     )
     func `a shipped runbook has no diagnostics`(name: String) throws {
         let file = try Repository.file("runbooks/\(name)")
-        let checked = CheckedRunbook(path: file.path, text: file.text)
+        let loader = RunbookLoader { path in (try? Repository.file(path)).map { SourceFile(path: path, text: $0.text) }
+        }
+        let checked = CheckedRunbook(path: file.path, text: file.text, loader: loader)
         let problems = checked.diagnostics.map { checked.file.render($0) }.joined(separator: "\n")
         #expect(checked.diagnostics == [], "\(problems)")
         #expect(checked.plan != nil)

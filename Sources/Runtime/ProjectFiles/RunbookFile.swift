@@ -18,7 +18,7 @@ import Synchronization
 package struct RunbookFile {
     package let file: SourceFile
     package private(set) var diagnostics: [Diagnostic]
-    package let plan: Plan?
+    package internal(set) var plan: Plan?
     /// The locations of the names under `targets:`.
     var selections: [String: SourceSpan] = [:]
     /// The file's description in a summary, if it is a configuration instead of a runbook.
@@ -111,17 +111,17 @@ package struct RunbookFile {
     ///
     /// The lint rules run again if the configuration declares a quorum.
     package func compared(with loaded: LoadedConfiguration) -> RunbookFile {
-        guard let plan = self.plan, let configuration = loaded.configuration else {
+        var compared = loaded.configuration.map(self.variant) ?? self
+        guard let plan = compared.plan, let configuration = loaded.configuration else {
             return self
         }
-        var compared = self
         if let roles = configuration.inventory.roles, roles.contains(where: \.hasQuorum) {
             compared.diagnostics = Self.compile(YAMLDocument.parse(self.file), roles: roles).diagnostics
         }
         let settled = ResolvedPlan(plan, by: configuration).plan
         compared.diagnostics += RunbookFit.mismatches(
             of: settled,
-            in: self,
+            in: compared,
             requestedBy: "nobody",
             configuration,
             incomplete: loaded.incomplete

@@ -117,7 +117,7 @@ package enum WatchRules {
     private static func omissions(_ configuration: SelfhealConfiguration, _ incomplete: [IncompleteChannel]) -> [String]
     {
         (configuration.hasSeveralClusters ? configuration.watchedRunbooks : []).flatMap { path -> [String] in
-            let file = RunbookFile.load(path.value)
+            let file = RunbookFile.load(path.value).variant(for: configuration)
             guard let written = file.plan else {
                 return []
             }
@@ -131,7 +131,7 @@ package enum WatchRules {
         _ configuration: SelfhealConfiguration,
         _ incomplete: [IncompleteChannel]
     ) -> [Diagnostic] {
-        let file = RunbookFile.load(path.value)
+        let file = RunbookFile.load(path.value).variant(for: configuration)
         guard let written = file.plan else {
             return self.firstError(of: file.diagnostics, in: path)
         }

@@ -209,6 +209,18 @@ static const cpages_file files[] = {
 {"runbooks/certificate_expiry.yaml", (const unsigned char[]){
 #embed "../../../runbooks/certificate_expiry.yaml" suffix(,)
 0}},
+{"runbooks/cluster_failback.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/cluster_failback.test.yaml" suffix(,)
+0}},
+{"runbooks/cluster_failback.yaml", (const unsigned char[]){
+#embed "../../../runbooks/cluster_failback.yaml" suffix(,)
+0}},
+{"runbooks/cluster_failover.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/cluster_failover.test.yaml" suffix(,)
+0}},
+{"runbooks/cluster_failover.yaml", (const unsigned char[]){
+#embed "../../../runbooks/cluster_failover.yaml" suffix(,)
+0}},
 {"runbooks/consumer_lag.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/consumer_lag.test.yaml" suffix(,)
 0}},
@@ -238,6 +250,12 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/failover_mirror.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_mirror.yaml" suffix(,)
+0}},
+{"runbooks/failover_readiness.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_readiness.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_readiness.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_readiness.yaml" suffix(,)
 0}},
 {"runbooks/failover_witnesses.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_witnesses.test.yaml" suffix(,)

@@ -118,6 +118,7 @@ struct Verify: ParsableCommand {
         var written = try RunbookFile.loadOrExit(self.file, self.format)
         let configuration = try self.configuration()
         if let configuration {
+            written = RunbookFile.load(self.file).variant(for: configuration).plan ?? written
             written = try PreparedRun.settle(written, by: configuration)
         }
         let plan = try SettingValues.settle(written, self.settings)

@@ -79,7 +79,9 @@ struct WatchedRunbookChecks {
     private var usersOfSteps: [Become: Set<NodeName>] {
         let inventory = self.configuration.inventory
         var users: [Become: Set<NodeName>] = [:]
-        for plan in self.configuration.watchedRunbooks.compactMap({ RunbookFile.load($0.value).plan }) {
+        for plan in self.configuration.watchedRunbooks.compactMap({
+            RunbookFile.load($0.value).variant(for: self.configuration).plan
+        }) {
             let settled = ResolvedPlan(plan, by: self.configuration).plan
             let binding = RunbookFit.binding(of: settled, requestedBy: Engine.daemonName, self.configuration)
             for step in PlanPreview(of: binding).steps {

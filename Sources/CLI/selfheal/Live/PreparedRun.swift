@@ -32,7 +32,7 @@ struct PreparedRun {
         _ configuration: SelfhealConfiguration,
         incomplete: [IncompleteChannel] = []
     ) throws -> PreparedRun {
-        let loaded = RunbookFile.load(path)
+        let loaded = RunbookFile.load(path).variant(for: configuration)
         guard let written = loaded.plan else {
             Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
             throw loaded.failure

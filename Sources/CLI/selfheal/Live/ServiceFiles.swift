@@ -142,7 +142,7 @@ final class ServiceFiles: Sendable {
         isManual: Bool,
         _ configuration: SelfhealConfiguration
     ) throws -> [Daemon.Runbook] {
-        let file = RunbookFile.load(path)
+        let file = RunbookFile.load(path).variant(for: configuration)
         guard let written = file.plan else {
             Terminal.printMessage(DiagnosticRenderer(files: file.files).render(file.diagnostics))
             throw file.failure

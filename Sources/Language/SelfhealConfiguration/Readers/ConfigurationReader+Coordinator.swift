@@ -7,7 +7,7 @@ import RunbookYAML
 
 /// Reads the coordinator of `multi_datacenter.coordination` into the settings of the runbook `failover_coordinator`.
 extension ConfigurationReader {
-    private static let coordinationServices = ["consul", "etcd"]
+    fileprivate static let coordinationServices = ["consul", "etcd"]
 
     func coordinator(_ reader: inout MappingReader, _ site: inout SelfhealConfiguration) {
         let (service, url, prefix) = (reader.text("coordination_service"), reader.text("url"), reader.text("prefix"))
@@ -30,8 +30,9 @@ extension ConfigurationReader {
         self.give(service, toSetting: "coordination_service", &site)
         self.give(url, toSetting: "coordination_url", &site)
         self.give(prefix, toSetting: "coordination_prefix", &site)
-        if site.watches("multi_dc_failover") {
-            let help = "that runbook takes its lock with the site's program 'lock'"
+        if site.watches("multi_dc_failover"), !site.hasBuiltInFailover {
+            let help =
+                "it uses the site's program 'lock'; for the built-in actions, list both clusters' brokers under 'clusters'"
             self.sink.report(.unusedCoordinator(by: "'multi_dc_failover'", at: service.span, help: help))
         }
     }
@@ -44,5 +45,19 @@ extension ConfigurationReader {
             self.sink.report(.sameMeaning(name, "settings.\(name)", at: value.span, first: first.value.span))
         }
         site.settings.append(GivenSetting(name: Spanned(name, at: value.span), value: value))
+    }
+}
+
+extension SelfhealConfiguration {
+    /// For each runbook that calls a site's programs, the one with built-in actions.
+    package static let failoverVariants = [
+        "multi_dc_failover": "cluster_failover", "multi_dc_failback": "cluster_failback",
+    ]
+
+    /// Whether the configuration names two Kafka clusters and a coordinator, as the built-in actions need.
+    package var hasBuiltInFailover: Bool {
+        let service = self.settings.last { $0.name.value == "coordination_service" }?.value.value
+        let kafkaClusters = self.clusters.count { $0.nodes.contains { $0.roles.contains("kafka_broker") } }
+        return kafkaClusters >= 2 && ConfigurationReader.coordinationServices.contains(service ?? "")
     }
 }

@@ -74,7 +74,9 @@ extension ConfigurationReader {
         let runbook = "multi_dc_failover"
         root.section("multi_datacenter") { section, _ in
             section.section("failover") { failover, key in
-                self.expect(runbook, isWatched: true, for: key, site)
+                if !site.watches("cluster_failover") {
+                    self.expect(runbook, isWatched: true, for: key, site)
+                }
                 self.expect(
                     "automatic",
                     is: false,
@@ -125,6 +127,10 @@ extension ConfigurationReader {
         site.defaults.append(
             GivenDefault(runbook: Spanned(runbook, at: value.span), name: Spanned(name, at: value.span), value: value)
         )
+        // A site that edits the runbook with built-in actions runs it under its own name.
+        if site.clusters.count > 1, let variant = SelfhealConfiguration.failoverVariants[runbook] {
+            self.give(value, to: name, of: variant, &site)
+        }
     }
 }
 
