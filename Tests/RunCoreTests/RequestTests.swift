@@ -129,7 +129,8 @@ import Testing
             )
         )
         try run.start()
-        #expect(try run.probed([:]).first == "finish failed: the engine's machine: the body could not be determined")
+        let ending = try #require(try run.probed([:]).first)
+        #expect(ending.hasPrefix("finish failed: the engine's machine: the body could not be determined: "))
     }
 
     @Test func `an invalid or truncated response has no JSON value`() throws {
