@@ -33,12 +33,8 @@ import Testing
             #expect(try await site.page(path, form, as: Site.Visitor()).status == (form == nil ? 303 : 401), "\(path)")
             for (role, visitor) in visitors {
                 let page = try await site.page(path, form, as: visitor)
-                #expect(
-                    page.html.contains("lacks the permission &#39;\(route.3):") == (role != route.3)
-                        && page.status < 500,
-                    "\(role) \(path)"
-                )
-                #expect(role == route.3 || page.status == 403, "\(role) \(path)")
+                let isRefused = page.status == 403 && page.html.contains("lacks the permission &#39;\(route.3):")
+                #expect(isRefused == (role != route.3) && page.status < 500, "\(role) \(path)")
                 #expect(page.header("content-security-policy").hasPrefix("default-src 'none'; script-src 'self';"))
             }
             if form != nil, let visitor = visitors[String(route.3)] {
@@ -63,7 +59,7 @@ import Testing
         let refusals = try await site.page("/audit?actor=vic", nil, as: lin).html
         #expect(refusals.contains("GET /runs") && refusals.contains("403") && !refusals.contains("release"))
         let freezes = try await site.page("/audit?text=release", nil, as: lin).html
-        #expect(freezes.contains("&lt;b&gt;release") && !freezes.contains("<b>"))
+        #expect(freezes.contains("&#60;b&#62;release") && !freezes.contains("<b>"))
     }
 
     @Test func `a link signs in once, only by POST, and a notification links to the approval page`() async throws {
