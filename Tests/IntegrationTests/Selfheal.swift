@@ -110,6 +110,8 @@ final class Running: Sendable {
                 }
                 self.change { add(&$0, String(decoding: bytes, as: UTF8.self)) }
             }
+            // Foundation would keep the pipe open, and `Process.run` can crash once over a thousand files are open.
+            try? pipe.fileHandleForReading.close()
             self.change { $0.openStreams -= 1 }
         }
     }
