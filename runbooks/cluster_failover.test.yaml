@@ -63,7 +63,7 @@ cases:
         expect: { path: [..., assess_identity, name_result, ...] }
     expect: { outcome: succeeded }
 
-  - case: a healthy primary gets a rehearsal
+  - case: a healthy primary gets a readiness check
     timeline: [{ at: 31s, heal: east1 }]
     answers: [{ ssh: can-reach, from: 1s }, { mirror: east, from: 1s, lag_records: 42 }]
     table:

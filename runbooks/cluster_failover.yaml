@@ -104,7 +104,7 @@ steps:
       - otherwise: tell_reachable
       - if_unknown: no_failover
 
-  # ── 3. Check the preconditions, and assess the data loss and the consumer groups. A rehearsal joins here. ──
+  # ── 3. Check the preconditions, and assess the data loss and the consumer groups. So does a readiness check. ──
   - id: witnesses_work
     title: Check that every witness reaches the primary
     call:
@@ -121,7 +121,7 @@ steps:
     if_failed: note_readiness
   - id: note_readiness
     set:
-      is_rehearsal: steps.witnesses_work.outcome != ''
+      is_check_only: steps.witnesses_work.outcome != ''
       serving_broker: >-
         steps.witnesses_work.outcome == '' ? '' : steps.probe_primary.results.filter(r, r.problem == '' && r.serving)[0].target.name
       known_problems: >-
@@ -133,7 +133,7 @@ steps:
       targets: secondary_brokers.slice(0, 1)
       mirror:
         source_alias: ${{ primary_alias }}
-        target_alias: "${{ is_rehearsal ? secondary_alias : '' }}"
+        target_alias: "${{ is_check_only ? secondary_alias : '' }}"
         source_broker: ${{ serving_broker }}
         stale_after: ${{ settings.mirror_stale_after }}
     timeout: 1m
@@ -144,7 +144,7 @@ steps:
       targets: secondary_brokers.slice(0, 1)
       mirror:
         source_alias: ${{ primary_alias }}
-        target_alias: "${{ is_rehearsal ? secondary_alias : '' }}"
+        target_alias: "${{ is_check_only ? secondary_alias : '' }}"
         source_broker: ${{ serving_broker }}
         stale_after: ${{ settings.mirror_stale_after }}
         policy: identity
@@ -158,19 +158,19 @@ steps:
       problems: >-
         known_problems
         + (found.state == 'absent' ? ['nothing is mirrored from the alias ' + primary_alias + '; check settings.primary_alias']
-        : (is_rehearsal && found.state != 'current' ? ['the mirror is ' + found.state + ', so the data loss is unknown'] : [])
+        : (is_check_only && found.state != 'current' ? ['the mirror is ' + found.state + ', so the data loss is unknown'] : [])
         + (found.active_groups > 0 ? [string(found.active_groups) + ' mirrored consumer groups have members in '
         + parameters.secondary + ', so their offsets cannot be set'] : []))
   - id: is_it_ready
     choose:
       - when: size(problems) > 0
         next: tell_not_ready
-      - when: is_rehearsal
-        next: rehearsed
+      - when: is_check_only
+        next: check_complete
       - otherwise: describe
       - if_unknown: tell_not_assessed
 
-  - id: rehearsed
+  - id: check_complete
     finish:
       outcome: not_needed
       message: >-
