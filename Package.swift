@@ -128,7 +128,7 @@ let package = Package(
         module(
             "Language/SelfhealConfiguration",
             [
-                "CELExpressions", "CronCalendar", "KeyTables", "Monitoring", "RunPlan", "RunVocabulary",
+                "CELExpressions", "CronCalendar", "Escalations", "KeyTables", "Monitoring", "RunPlan", "RunVocabulary",
                 "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML",
             ]
         ),
@@ -141,6 +141,7 @@ let package = Package(
 
         // Core: the plan and the state machines that make every decision. Pure.
         module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
+        module("Core/Escalations", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Core/RunCore", ["CELExpressions", "RunPlan", "RunVocabulary"]),
         module(
             "Core/Monitoring",
@@ -151,14 +152,17 @@ let package = Package(
         module(
             "Analysis/RunSimulator",
             [
-                "CELExpressions", "KeyTables", "Monitoring", "RunCore", "RunPlan", "RunVocabulary", "RunbookCompiler",
-                "RunbookSource", "RunbookYAML",
+                "CELExpressions", "Escalations", "KeyTables", "Monitoring", "RunCore", "RunPlan", "RunVocabulary",
+                "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
         module("Analysis/RunVerifier", ["CELExpressions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary"]),
         module(
             "Analysis/RunbookTesting",
-            ["CELExpressions", "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookSource", "RunbookYAML"]
+            [
+                "CELExpressions", "Escalations", "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary",
+                "RunbookSource", "RunbookYAML",
+            ]
         ),
         module("Analysis/RunReports", ["Monitoring", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource"]),
         module("Analysis/RunReplay", ["RunCore", "RunPlan", "RunVocabulary"]),
@@ -168,9 +172,10 @@ let package = Package(
         module(
             "Runtime/ProjectFiles",
             [
-                "CELExpressions", "CLinux", "CPages", "Doctor", "InventoryImport", "Monitoring", "RunCore", "RunPlan",
-                "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine",
+                "CELExpressions", "CLinux", "CPages", "Doctor", "Escalations", "InventoryImport", "Monitoring",
+                "RunCore", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
+                "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration",
+                "SelfhealEngine",
             ]
         ),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
@@ -257,11 +262,11 @@ let package = Package(
             "CLI/selfheal",
             [
                 "ArgumentParser", "AuditLog", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer",
-                "Doctor", "DoctorChecks", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster",
-                "LanguageServer", "LiveProbes", "Logging", "Monitoring", "Notifications", "Probes", "ProjectFiles",
-                "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
-                "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
+                "Doctor", "DoctorChecks", "Escalations", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers",
+                "LabCluster", "LanguageServer", "LiveProbes", "Logging", "Monitoring", "Notifications", "Probes",
+                "ProjectFiles", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator",
+                "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
                 "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
             ]
         ),
@@ -446,8 +451,8 @@ let package = Package(
         tests(
             "RunbookTestingTests",
             [
-                "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "TestSupport",
+                "Escalations", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "TestSupport",
             ]
         ),
         tests("RunbookYAMLTests", ["RunbookSource", "RunbookYAML", "TestSupport"]),
@@ -462,7 +467,7 @@ let package = Package(
         tests(
             "SelfhealConfigurationTests",
             [
-                "CronCalendar", "Monitoring", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "CronCalendar", "Escalations", "Monitoring", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
                 "SelfhealConfiguration", "TestSupport",
             ]
         ),

@@ -20,7 +20,7 @@ import Testing
     // Each of this module's diagnostic pages has an example that causes its diagnostic, and a fix that causes none.
     @Test(
         arguments: Array(
-            [UInt16(500)...529, 532...537, 540...543, 570...574, 577...581, 583...584, 589...589].joined()
+            [UInt16(500)...529, 532...537, 540...543, 570...574, 577...581, 583...584, 589...589, 593...594].joined()
         )
     )
     func `a page's example gives its diagnostic, and its fix gives none`(

@@ -97,7 +97,7 @@ import Testing
                 from_email: "kafka-alerts@example.com"
                 to_emails:
                   - "ops@example.com"
-              ❸escalation❸:
+              escalation:
                 enabled: false
             security:
               ssl: { enabled: true }
@@ -110,7 +110,7 @@ import Testing
         #expect(loaded.diagnostics.first?.code.number == 570 && loaded.diagnostics.first?.span == source["❶"])
         #expect(
             Array(loaded.diagnostics.dropFirst()) == [
-                .unsupportedKey("dashboards", at: source["❷"]), .unsupportedKey("escalation", at: source["❸"]),
+                .unsupportedKey("dashboards", at: source["❷"])
             ]
         )
         let configuration = try #require(loaded.configuration)

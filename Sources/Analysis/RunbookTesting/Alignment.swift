@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunSimulator
 import RunVocabulary
 
@@ -111,7 +112,10 @@ extension ExpectedEvent {
         case (.notice(let channel, let severity, let says), .notified(let channels, let loudness, let message)):
             channel.map(channels.contains) ?? true && severity.map { $0 == loudness } ?? true
                 && says.map { message.onOneLine.contains($0) } ?? true
-        case (.step, _), (.command, _), (.notice, _): false
+        case (.page(let name, let channel, let after), .paged(let page)):
+            [nil, page.destination.name].contains(name) && [nil, page.destination.channel].contains(channel)
+                && [nil, page.after].contains(after)
+        case (.step, _), (.command, _), (.notice, _), (.page, _): false
         }
     }
 
@@ -124,6 +128,8 @@ extension ExpectedEvent {
         case .notice(let channel, let severity, let says):
             [severity?.rawValue, channel.map { "to \($0)" }, says.map { "'\($0)'" }].compactMap { $0 }
                 .joined(separator: " ")
+        case .page(let name, let channel, let after):
+            [name, channel.map { "via \($0)" }, after.map { "after \($0)" }].compactMap { $0 }.joined(separator: " ")
         }
     }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunSimulator
 package import RunVocabulary
 import RunbookSource
@@ -97,6 +98,7 @@ extension SimulationResult.Moment.What {
         case .sent(_, let target, let text): "\(target?.text ?? "engine"): \(text.onOneLine)"
         case .notified(let channels, let severity, let message):
             "\(severity.rawValue) to \(channels.joined(separator: ", ")): \(message.onOneLine)"
+        case .paged(let page): "page \(page.destination.text) after \(page.after)"
         }
     }
 }

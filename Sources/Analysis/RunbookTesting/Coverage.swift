@@ -93,7 +93,7 @@ extension TestFile {
                 diagnostics.append(
                     .testUnknownName("channel", channel, plan.runbook, at: wanted.span, known: plan.channels)
                 )
-            case .step, .notice, .command, .gap: break
+            case .step, .notice, .page, .command, .gap: break
             }
         }
         return diagnostics.inSourceOrder()

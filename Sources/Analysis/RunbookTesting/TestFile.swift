@@ -54,6 +54,7 @@ package struct Expectation: Hashable, Sendable {
     package var avoids: [Spanned<ExpectedEvent>] = []
     package var commands: ExpectedEvents?
     package var notices: ExpectedEvents?
+    package var pages: ExpectedEvents?
     /// The maximum duration of the run.
     package var endsWithin: Spanned<Milliseconds>?
     package var endsAfter: Spanned<Milliseconds>?
@@ -86,6 +87,8 @@ package enum ExpectedEvent: Hashable, Sendable {
     /// A `nil` node is the engine's own machine.
     case command(NodeName?, String)
     case notice(channel: String?, severity: Severity?, says: String?)
+    /// A page to a person, an address or a channel, at a time since the gate opened or the run failed.
+    case page(to: String?, via: String?, after: Milliseconds?)
 }
 
 /// An exemption for a transition that no case can cover, with the reason.

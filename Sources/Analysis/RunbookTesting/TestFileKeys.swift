@@ -99,6 +99,11 @@ extension KeyTable {
                 .list(.either(.nonEmptyString, .table(.notice))),
                 "Exactly the notifications that are sent, in order. A text matches part of the message. '...' matches any number of notifications."
             ),
+            Key(
+                "pages",
+                .list(.either(.nonEmptyString, .table(.page))),
+                "Exactly the pages of escalation policies, in order. A text is the recipient. '...' matches any number of pages. It needs --config."
+            ),
             Key("ends_within", .simulatedTime, "The longest time that the run may take."),
             Key("ends_after", .simulatedTime, "The shortest time that the run may take."),
             Key("harm", .bool, default: false, "Whether data is lost or diverges."),
@@ -116,6 +121,15 @@ extension KeyTable {
             Key("to", .nonEmptyString, "A channel that receives it."),
             Key("severity", .word(of: Severity.self), "Its severity."),
             Key("says", .string, "Text that one line of the message contains."),
+        ]
+    )
+
+    static let page = KeyTable(
+        "page",
+        [
+            Key("to", .nonEmptyString, "The person, address or channel that is paged."),
+            Key("via", .nonEmptyString, "The channel that sends the page."),
+            Key("after", .simulatedTime, "The time since the gate opened or the run failed."),
         ]
     )
 

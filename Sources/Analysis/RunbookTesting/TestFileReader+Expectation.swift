@@ -25,6 +25,7 @@ extension TestFileReader {
         expectation.avoids = self.list("avoids", fields, self.step)?.elements ?? []
         expectation.commands = self.list("commands", fields) { self.command($0, nodes) }
         expectation.notices = self.list("notices", fields, self.notice)
+        expectation.pages = self.list("pages", fields, self.page)
         expectation.endsWithin = self.length("ends_within", fields)
         expectation.endsAfter = self.length("ends_after", fields)
         expectation.harm = fields.bool("harm").map { Spanned($0, at: node["harm"]?.span ?? node.span) }
@@ -88,6 +89,17 @@ extension TestFileReader {
             self.mistakes.report(.scenarioUnknownNode(target, at: span, known: nodes.map(\.text) + ["engine"]))
         }
         return .command(NodeName(target), summary)
+    }
+
+    private func page(_ node: YAMLNode) -> ExpectedEvent? {
+        if let text = node.scalar?.text, !node.isNull {
+            return .page(to: text, via: nil, after: nil)
+        }
+        guard let fields = ScenarioFields(node, what: "a page", keys: .page, self.mistakes) else {
+            return nil
+        }
+        defer { fields.finish() }
+        return .page(to: fields.text("to"), via: fields.text("via"), after: fields.duration("after"))
     }
 
     private func notice(_ node: YAMLNode) -> ExpectedEvent? {

@@ -259,7 +259,7 @@ extension Plan {
                 if let transition {
                     walked.insert(transition)
                 }
-            case .sent, .notified: break
+            case .sent, .notified, .paged: break
             }
         }
         return walked

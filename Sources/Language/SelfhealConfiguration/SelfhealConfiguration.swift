@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import Escalations
 package import KeyTables
 package import Monitoring
 package import RunPlan
@@ -20,6 +21,9 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var people: [Person] = []
     /// The channels in file order, with unique names.
     package var channels: [Channel] = []
+    package var escalation = EscalationRules()
+    /// The runbooks that escalation policies name.
+    package var escalatedRunbooks: [Spanned<String>] = []
     /// The store's directory, which defaults to `.selfheal` next to the configuration file.
     package var storeDirectory = ".selfheal"
     /// The unix group whose members may connect to the engine.
@@ -99,7 +103,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
             sink: sink,
             expanded: expansion.expanded,
             directories: layers.directories,
-            channelsLeftOut: loaded.incomplete.map(\.name)
+            channelsLeftOut: loaded.incomplete
         )
         var extraction = SecretExtraction(expansion)
         var configuration = reader.configuration(extraction.extract(from: tree))
@@ -188,6 +192,9 @@ package struct Person: Hashable, Sendable {
     /// The local user who acts as this person, if any.
     package var unixUser: String?
     package var roles: [String]
+    package var email: String?
+    /// The phone number in E.164 form.
+    package var phone: String?
 
     package init(name: PersonName, unixUser: String? = nil, roles: [String] = []) {
         self.name = name
@@ -247,7 +254,7 @@ extension SelfhealConfiguration {
 
     private static let engineKeys: [Key] = [
         Key("people", .list(.table(.person)), "The people who may approve and settle."),
-        Key("notifications", .table(.notifications), "The notification channels."),
+        Key("notifications", .table(.notifications), "The notification channels and escalation policies."),
         Key("monitoring", section: .monitoring, \Self.watch, "The daemon's health checks."),
         Key("watch", section: .watch, \Self.watch, "The runbooks that the daemon triggers, and its guard rails."),
         Key(

@@ -17,8 +17,6 @@ package enum UnsupportedKeys {
 
     package static let monitoring: Set<String> = ["alert_thresholds", "metrics", "thresholds"]
 
-    package static let notifications: Set<String> = ["escalation"]
-
     package static let security: Set<String> = [
         "access_control", "authentication", "authorization", "credentials", "encryption", "network",
         "rate_limiting", "tls", "vault",
@@ -34,7 +32,6 @@ package enum UnsupportedKeys {
         "dashboards": "define dashboards in Grafana, from /metrics on 'http: { listen: … }'",
         "disaster_recovery":
             "use runbooks/multi_dc_failover.yaml to fail over, and back up the store's directory",
-        "escalation": "escalate in a runbook, with 'approve' timeouts and 'notify'",
         "high_availability": "one daemon owns the store, and resumes its runs after a restart",
         "metrics": "metrics are served at /metrics on 'http: { listen: … }'",
         "network": "use a firewall to restrict access, and set 'tls' and 'ca_file' on each channel",
@@ -56,7 +53,6 @@ package enum UnsupportedKeys {
     static func inside(_ section: String) -> Set<String> {
         switch section {
         case "monitoring": self.monitoring
-        case "notifications": self.notifications
         case "security": self.security
         default: []
         }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 package import RunCore
 package import RunPlan
 package import RunVocabulary
@@ -72,10 +73,36 @@ package enum RunbookFit {
         }
         // A trigger plays no part in a run that was started manually.
         let needs = (binding.run == Self.noRun ? preview.triggerNeeds : []) + preview.steps.flatMap(\.needs)
-        let diagnostics = mismatches.map { Diagnostic($0, in: runbook) } + needs.map { Diagnostic($0, in: runbook) }
+        let diagnostics =
+            mismatches.map { Diagnostic($0, in: runbook) } + needs.map { Diagnostic($0, in: runbook) }
+            + self.lateEscalations(of: binding.plan, in: runbook, configuration.escalation)
         var reported: Set<String> = []
         return Suppressions.applyAgain(to: diagnostics, in: runbook.file, runbook.root).inSourceOrder().filter {
             $0.code != .unmetNeed || reported.insert($0.message).inserted
+        }
+    }
+
+    /// Returns a warning for each gate that times out before the last level of a policy is paged.
+    private static func lateEscalations(
+        of plan: Plan,
+        in runbook: RunbookFile,
+        _ rules: EscalationRules
+    ) -> [Diagnostic] {
+        rules.policies.filter { $0.covers(.approval, of: plan.runbook) }.flatMap { policy in
+            plan.states.compactMap { _, state -> Diagnostic? in
+                guard case .approve(let gate) = state.action, let last = policy.levels.last, last.after >= gate.timeout
+                else {
+                    return nil
+                }
+                let span = runbook.file.firstWord(at: state.place)
+                return .lateEscalation(
+                    policy,
+                    after: last.after,
+                    step: state.step.text,
+                    timeout: gate.timeout,
+                    at: span
+                )
+            }
         }
     }
 }

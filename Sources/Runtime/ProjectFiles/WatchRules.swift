@@ -95,11 +95,24 @@ package enum WatchRules {
         for path in configuration.manualRunbooks {
             loaded.diagnostics += self.firstError(of: RunbookFile.load(path.value).diagnostics, in: path)
         }
+        loaded.diagnostics += self.unknownEscalatedRunbooks(configuration)
         loaded.diagnostics = loaded.diagnostics.inSourceOrder()
         if loaded.diagnostics.hasErrors {
             loaded.configuration = nil
         }
         return loaded
+    }
+
+    /// Returns a warning for each unknown runbook in an escalation policy, which might otherwise never page.
+    private static func unknownEscalatedRunbooks(_ configuration: SelfhealConfiguration) -> [Diagnostic] {
+        guard !configuration.escalatedRunbooks.isEmpty else {
+            return []
+        }
+        let listed = (configuration.watchedRunbooks + configuration.manualRunbooks)
+            .compactMap { RunbookFile.load($0.value).plan?.runbook }
+        return configuration.escalatedRunbooks
+            .filter { !listed.contains($0.value) && (try? RunbookLibrary.bytes(of: $0.value)) == nil }
+            .map { .unknownEscalatedRunbook($0, known: listed + RunbookLibrary.entries.map(\.name)) }
     }
 
     /// Returns the reasons why monitored runbooks cannot work with this configuration, for `doctor`.
@@ -154,7 +167,7 @@ package enum WatchRules {
                     return mismatch
                 }
         }
-        let needs = mismatches.filter { $0.code == .unmetNeed }.map { need in
+        let needs = mismatches.filter { $0.code == .unmetNeed || $0.code == .lateEscalation }.map { need in
             var need = need
             need.message = "'\(path.value)', line \(need.span.start.line): \(need.message)"
             need.span = path.span

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import Escalations
 package import Monitoring
 package import RunPlan
 package import RunVocabulary
@@ -27,6 +28,8 @@ package struct Scenario: Hashable, Sendable {
     package var monitors = Monitors()
     /// The settings of the simulated daemon, or `nil` to simulate the runbook alone.
     package var watch: Watch?
+    /// The escalation policies of a configuration, if one was given.
+    package var escalation: EscalationRules?
     package var start = Start.onTrigger
     package var parameters: [Parameter] = []
     package var settings: [Parameter] = []

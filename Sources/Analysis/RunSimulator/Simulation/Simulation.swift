@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import Monitoring
 import RunCore
 package import RunPlan
@@ -85,6 +86,7 @@ package struct Simulation {
     var healthChecks: [RequestID: HealthCheck] = [:]
     var acts: [EffectID: RunningAction] = [:]
     var gates: [StepKey: Gate] = [:]
+    private var escalations = SimulatedEscalations()
     var timeline: [TimelineEntry] = []
     var path: [StepKey] = []
     /// By step: the fields of its results that the scenario did not give.
@@ -157,7 +159,9 @@ package struct Simulation {
         simulation.walk()
         simulation.settleCluster()
         diagnostics += simulation.problem.map { [$0] } ?? []
-        return (simulation.result, diagnostics)
+        var result = simulation.result
+        simulation.escalations.add(to: &result, endingAt: simulation.now)
+        return (result, diagnostics)
     }
 
     /// Returns the mismatches between a scenario and a plan, without simulating.
@@ -345,6 +349,9 @@ package struct Simulation {
             self.machine = machine
             for effect in effects {
                 self.perform(effect)
+                if let rules = self.scenario.escalation {
+                    self.escalations.apply(effect, of: machine.binding, at: self.now, rules)
+                }
             }
             self.reportRunToMonitor()
         } catch {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import Escalations
 package import RunVocabulary
 
 /// One line of a simulation's timeline.
@@ -17,6 +18,8 @@ package struct TimelineEntry: Hashable, Sendable {
         case act
         case gate
         case notice
+        /// A page of an escalation policy.
+        case page
         case note
         /// Data is lost or forked.
         case harm
@@ -164,6 +167,7 @@ extension SimulationResult {
             /// A `nil` target is the engine's own machine.
             case sent(StepKey, NodeName?, String)
             case notified([String], Severity, String)
+            case paged(Page)
         }
 
         package var at: Instant
@@ -242,7 +246,7 @@ extension TimelineEntry.Kind {
     /// Conditions may be shortened.
     fileprivate var isMessage: Bool {
         switch self {
-        case .gate, .notice, .harm, .end, .fault: true
+        case .gate, .notice, .page, .harm, .end, .fault: true
         case .clusterState, .monitor, .trigger, .step, .act, .note: false
         }
     }
@@ -256,7 +260,7 @@ extension TimelineEntry.Kind {
 
 extension Instant {
     /// The simulated time in whole seconds, such as `0s`, `45s` or `1m30s`.
-    var sinceStart: String {
+    package var sinceStart: String {
         self.elapsed(since: Instant(milliseconds: 0)).wholeSeconds
     }
 }

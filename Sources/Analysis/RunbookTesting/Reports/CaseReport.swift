@@ -58,6 +58,10 @@ extension TestCase {
                 comparison: judged.rows,
                 walked: walked
             )
+            if let pages = self.expectation.pages, self.scenario.escalation == nil {
+                let message = "'pages' needs the escalation policies of a configuration; add '--config FILE'"
+                report.failures = [CaseReport.Failure(message: message, span: pages.span)]
+            }
             guard report.isPassed, seed < self.seeds.upperBound else {
                 if report.isPassed, let first {
                     report = first
@@ -107,6 +111,7 @@ struct ExpectationChecker {
         self.judge(expectation.notices, "notices", "notice", &comparison) {
             if case .notified = $0 { true } else { false }
         }
+        self.judge(expectation.pages, "pages", "page", &comparison) { if case .paged = $0 { true } else { false } }
         self.rows = comparison.rows(expectation)
     }
 

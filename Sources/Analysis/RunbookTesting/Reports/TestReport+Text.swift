@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunPlan
 import RunSimulator
 import RunVocabulary
@@ -69,7 +70,7 @@ extension CaseReport {
         var lines = ["  \(mark) \(self.name.value): \(self.result.verdict)"]
         lines += self.result.assumptions.map { "      assumed: \($0)" }
         guard !self.isPassed || isVerbose else {
-            return lines
+            return lines + self.pageLines
         }
         for failure in self.failures {
             lines.append("      \(failure.span.path):\(failure.span.start.line): \(failure.message)")
@@ -78,6 +79,18 @@ extension CaseReport {
             lines.append("      with random seed \(self.seed)")
         }
         return lines + [""] + self.comparison.table.map { "      " + $0 } + [""]
+    }
+
+    /// A line with the time at which each recipient is first paged, if any is.
+    private var pageLines: [String] {
+        var paged: Set<String> = []
+        let firsts = self.result.moments.compactMap { moment -> String? in
+            guard case .paged(let page) = moment.what, paged.insert(page.destination.name).inserted else {
+                return nil
+            }
+            return "\(page.destination.name) at T+\(moment.at.sinceStart)"
+        }
+        return firsts.isEmpty ? [] : ["      paged: \(firsts.joined(separator: ", "))"]
     }
 }
 

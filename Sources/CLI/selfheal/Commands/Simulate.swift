@@ -59,6 +59,8 @@ struct Simulate: AsyncParsableCommand {
     @Option(help: "Another version of the runbook to compare with, over --runs seeds.")
     var compare: String?
 
+    @OptionGroup var escalation: EscalationOption
+
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
@@ -95,6 +97,7 @@ struct Simulate: AsyncParsableCommand {
         guard var scenario = self.scenario(in: document, renderer) else {
             throw ExitCode.negativeResult
         }
+        scenario.escalation = try self.escalation.load()
         // '--setting' overrides the scenario.
         scenario.settings.removeAll { setting in self.settings.contains { $0.hasPrefix("\(setting.name)=") } }
         guard self.runs == 1 else {

@@ -2,9 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import Escalations
 import Glibc
 import ProjectFiles
 import RunPlan
+import RunSimulator
 import RunVocabulary
 import RunbookSource
 import RunbookTesting
@@ -38,6 +40,8 @@ struct TestCommand: ParsableCommand {
     @Option(help: "Write a JUnit report to this file.")
     var junit: String?
 
+    @OptionGroup var escalation: EscalationOption
+
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
@@ -52,7 +56,8 @@ struct TestCommand: ParsableCommand {
 
     func run() throws {
         var files = try self.files()
-        let first = self.test(files)
+        let rules = try self.escalation.load()
+        let first = self.test(files, rules)
         guard self.watch else {
             try self.exit(by: first)
             return
@@ -63,7 +68,7 @@ struct TestCommand: ParsableCommand {
             Terminal.printMessage("\nwatching \(last.watched.count.counted("file")); press Ctrl-C to stop")
             try watch.nextChange()
             files = (try? self.files()) ?? files
-            last = self.test(files)
+            last = self.test(files, rules)
             try watch.add(last.watched)
         }
     }
@@ -92,10 +97,10 @@ struct TestCommand: ParsableCommand {
         var watched: [String] = []
     }
 
-    private func test(_ files: [String]) -> Round {
+    private func test(_ files: [String], _ rules: EscalationRules?) -> Round {
         var round = Round()
         for path in files {
-            self.test(path, &round)
+            self.test(path, rules, &round)
         }
         self.renderRefuted(round.report)
         switch self.format {
@@ -108,13 +113,16 @@ struct TestCommand: ParsableCommand {
         return round
     }
 
-    private func test(_ path: String, _ round: inout Round) {
+    private func test(_ path: String, _ rules: EscalationRules?, _ round: inout Round) {
         round.watched.append(path)
         let loaded = LoadedTests.load(path)
         round.watched += ([loaded.runbook].compactMap { $0 } + loaded.called).filter { !round.watched.contains($0) }
         var files = loaded.files
         var diagnostics = loaded.diagnostics
-        if let tests = loaded.tests, let plan = loaded.plan {
+        if var tests = loaded.tests, let plan = loaded.plan {
+            for index in tests.cases.indices {
+                tests.cases[index].scenario.escalation = rules
+            }
             diagnostics += round.report.run(tests, at: path, of: plan, only: self.only)
         } else {
             round.report.files.append(

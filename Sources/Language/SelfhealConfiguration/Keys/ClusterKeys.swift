@@ -80,6 +80,8 @@ extension KeyTable {
             Key("name", .identifier, required: true, "The name in runbooks and the journal: person:ada."),
             Key("unix_user", .identifier, "The person's login on this machine, which is needed to vote."),
             Key("roles", .identifiers, "The roles by which runbooks ask the person: role:sre."),
+            Key("email", .text, "The mail address at which escalation policies page the person."),
+            Key("phone", .text, "The number at which they page the person by SMS, such as \"+15550100\"."),
         ]
     )
 }

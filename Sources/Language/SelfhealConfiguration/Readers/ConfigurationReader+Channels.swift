@@ -17,11 +17,10 @@ extension ConfigurationReader {
     }
 
     func channels(_ node: YAMLNode) -> [Channel] {
-        guard var reader = MappingReader(node, what: "'notifications'", keys: .notifications, sink: self.sink) else {
+        guard let reader = MappingReader(node, what: "'notifications'", keys: .notifications, sink: self.sink) else {
             return []
         }
         defer { reader.finish() }
-        self.skip(UnsupportedKeys.notifications, &reader)
         var channels = reader.named("channels", "a mapping of names to channels")?.compactMap(self.channel) ?? []
         // A top-level mail server defines a channel named "smtp".
         if let pair = reader.pair("smtp") {
@@ -139,7 +138,7 @@ extension ConfigurationReader {
         return MailServer(host: host.value, port: port?.value)
     }
 
-    private func mailAddress(_ text: Spanned<String>) -> String? {
+    func mailAddress(_ text: Spanned<String>) -> String? {
         let parts = text.value.split(separator: "@", omittingEmptySubsequences: false)
         let isClean = text.value.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0.value != 0x7F }
         guard isClean, parts.count == 2, !parts[0].isEmpty, !parts[1].isEmpty else {
@@ -263,7 +262,8 @@ extension KeyTable {
         [
             Key("channels", .map(channel, keys: .identifier), "The channels, by the names that runbooks use."),
             Key("smtp", .table(.mail), "A mail server, as a short form of a channel named 'smtp'."),
-        ] + UnsupportedKeys.entries(UnsupportedKeys.notifications)
+            Key("escalation", .table(.escalation), "Who is paged while a gate or a failed run has no answer."),
+        ]
     )
 
     private static let channel = ValueType(

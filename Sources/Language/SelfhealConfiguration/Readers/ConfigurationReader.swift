@@ -15,7 +15,7 @@ struct ConfigurationReader {
     let expanded: Set<SourceSpan>
     let directories: LocalDirectories
     /// The channels that are in the file but were removed from the tree.
-    let channelsLeftOut: [String]
+    let channelsLeftOut: [IncompleteChannel]
     /// The nodes' requested jump hosts, collected until all hosts are known.
     let wanted = JumpRequests()
     let knownNodes = KnownNodes()
@@ -56,7 +56,7 @@ struct ConfigurationReader {
         site.channels = reader.take("notifications").map(self.channels) ?? []
         // An invalid channel still counts as defined, so that it is reported only once.
         let written = root["notifications"]?["channels"]?.mapping?.map(\.key.text) ?? []
-        let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut).sorted()
+        let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut.map(\.name)).sorted()
         let reachable = Reachable(people: site.people, channels: names)
         var load = LoadSections()
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
@@ -72,6 +72,7 @@ struct ConfigurationReader {
         reader.section("logging") { section, _ in self.skip(["audit"], &section) }
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site, channels: names)
+        self.escalation(root["notifications"], &site)
         self.metrics(&reader, &site.http)
         self.recovery(&reader, &site, &load)
         self.datacenters(&reader, &site)
@@ -175,7 +176,10 @@ struct ConfigurationReader {
             if let user, let first = users.updateValue(user.span, forKey: user.value) {
                 self.sink.report(.sharedUnixUser(user.value, at: user.span, first: first))
             }
-            return name.map { Person(name: PersonName($0.value), unixUser: user?.value, roles: roles.map(\.value)) }
+            var person = Person(name: PersonName(name?.value ?? ""), unixUser: user?.value, roles: roles.map(\.value))
+            person.email = reader.text("email").flatMap(self.mailAddress)
+            person.phone = reader.text("phone").flatMap(self.phoneNumber)
+            return name == nil ? nil : person
         }
     }
 

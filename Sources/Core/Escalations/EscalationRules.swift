@@ -1,0 +1,112 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+
+/// One message of an escalation.
+package struct Page: Hashable, Sendable {
+    /// The time since the gate opened or the run failed.
+    package var after: Milliseconds
+    package var policy: String
+    /// The level's number, starting at 1.
+    package var level: Int
+    /// The reminder's number, or 0 for the level's first page.
+    package var reminder: Int
+    package var destination: Destination
+
+    /// The page's place in its policy, such as `policy sre, level 2, reminder 1`.
+    package var stage: String {
+        "policy \(self.policy), level \(self.level)" + (self.reminder == 0 ? "" : ", reminder \(self.reminder)")
+    }
+}
+
+/// Computes the pages for a gate or a failed run.
+///
+/// An escalation is a schedule that is fixed when it starts. The engine stores the pages in its outbox and cancels them
+/// at an answer; the simulator shows the pages that come before the answer.
+package struct EscalationRules: Hashable, Sendable {
+    /// The maximum number of reminders of one escalation, over all destinations.
+    ///
+    /// The latest are left out. The first page of a level never is.
+    package static let reminderLimit = 2_000
+
+    package var policies: [EscalationPolicy]
+    package var directory: ContactDirectory
+
+    package init(policies: [EscalationPolicy] = [], directory: ContactDirectory = ContactDirectory()) {
+        self.policies = policies
+        self.directory = directory
+    }
+
+    package enum Change: Hashable, Sendable {
+        /// Schedule the pages of a gate, or of a failed run if the gate is `nil`.
+        case start(Gate?, [Page])
+        /// Cancel the pages of a gate: those of one person who has voted, or else all.
+        case stop(StepKey, PersonName?)
+    }
+
+    /// Returns the change to the schedule that a run's effect causes.
+    package func change(for effect: RunEffect, of binding: RunBinding, at moment: Instant) -> Change? {
+        switch effect {
+        case .openGate(let gate): .start(gate, self.pages(for: gate, openedAt: moment, in: binding))
+        case .note(.voteCounted(let step, let vote, _, _)): .stop(step, vote.person)
+        case .closeGate(let step): .stop(step, nil)
+        case .finish(.failed, _), .finish(.escalated, _):
+            .start(nil, self.pages(.failure, of: binding.plan.runbook, approvers: [], without: []))
+        default: nil
+        }
+    }
+
+    /// Returns the pages of a gate that opens at `moment`, up to its deadline.
+    private func pages(for gate: Gate, openedAt moment: Instant, in binding: RunBinding) -> [Page] {
+        guard !self.policies.isEmpty else {
+            return []
+        }
+        let approvers = self.directory.contacts.filter { contact in
+            gate.from.contains(where: contact.fits)
+                && (contact.name != binding.requestedBy || binding.requesterMayApprove)
+        }
+        // The gate notifies its own channels when it opens.
+        let notified = gate.channels.map { Slot(after: .zero, channel: $0, address: nil) }
+        return self.pages(.approval, of: binding.plan.runbook, approvers: approvers, without: Set(notified))
+            .filter { moment + $0.after < gate.deadline }
+    }
+
+    /// A time and an address, which get one page even if several levels or policies name them.
+    private struct Slot: Hashable {
+        let after: Milliseconds
+        let channel: String
+        let address: String?
+    }
+
+    private func pages(
+        _ event: EscalationPolicy.Event,
+        of runbook: String,
+        approvers: [Contact],
+        without taken: Set<Slot>
+    ) -> [Page] {
+        var pages: [Page] = []
+        for policy in self.policies where policy.covers(event, of: runbook) {
+            for (index, level) in policy.levels.enumerated() {
+                let destinations = self.directory.destinations(of: level, approvers: approvers)
+                for (reminder, time) in level.times.enumerated() {
+                    pages += destinations.map {
+                        Page(after: time, policy: policy.name, level: index + 1, reminder: reminder, destination: $0)
+                    }
+                }
+            }
+        }
+        var (taken, reminders) = (taken, 0)
+        // The sort is stable, so pages of the same time keep the order of the configuration.
+        return pages.sorted { ($0.after, min($0.reminder, 1)) < ($1.after, min($1.reminder, 1)) }.filter { page in
+            let slot = Slot(after: page.after, channel: page.destination.channel, address: page.destination.address)
+            guard taken.insert(slot).inserted else {
+                return false
+            }
+            reminders += min(page.reminder, 1)
+            return page.reminder == 0 || reminders <= Self.reminderLimit
+        }
+    }
+}
