@@ -39,6 +39,17 @@ cases:
   - case: the secondary is fenced and drained before the primary is opened
     expect: { outcome: succeeded, path: [..., fence_secondary, ..., drain, ..., open_primary, ..., done, ...] }
 
+  - case: the decision matrix adds an approver
+    table:
+      - row: the last records are not copied
+        answers: [{ mirror: west, from: 1s, lag_records: 7 }]
+        parameters: { drain_time: 20s }
+        expect: { path: [..., drain, is_loss_known, ask_cto, lock_for_mirror, ...] }
+      - row: consumers are more than an hour behind
+        answers: [{ mirror: west, from: 1s, consumer_lag_seconds: 3601 }]
+        expect: { path: [..., ask_eng_vp, ..., "switch_clients[3]/write_key", ...], ends_after: 30m }
+    expect: { outcome: succeeded }
+
   - case: nothing starts without every precondition
     table:
       - row: a witness does not reach the primary
@@ -85,9 +96,32 @@ cases:
         timeline: [{ at: 140s, kill: east1 }]
       - row: the fence is not confirmed
         answers: [{ ssh: [is-fenced, west], from: 1s, exit_status: 1 }]
-      - row: the last record is not copied
+      - row: the loss of the last record is denied
         answers: [{ mirror: west, from: 1s, lag_records: 1 }]
         parameters: { drain_time: 20s }
+        people: { cleo: { answer: deny } }
+        expect: { path: [..., ask_cto, no_failback, ...] }
+      - row: the loss of the last record is not approved in time
+        answers: [{ mirror: west, from: 1s, lag_records: 1 }]
+        parameters: { drain_time: 20s }
+        people: { cleo: { answer: never } }
+        expect: { path: [..., ask_cto, no_failback, ...] }
+      - row: the mirror dies before the last record
+        answers: [{ mirror: west, from: 190s, state: stopped }]
+        parameters: { drain_time: 20s }
+        expect: { path: [..., is_loss_known, no_failback, ...] }
+      - row: the mirror cannot be probed before the last record
+        answers: [{ mirror: west, from: 190s, silent: true }]
+        parameters: { drain_time: 20s }
+        expect: { path: [..., is_loss_known, no_failback, ...] }
+      - row: the stages are denied
+        answers: [{ mirror: west, from: 1s, consumer_lag_seconds: 3601 }]
+        people: { mary: { roles: on_call, after: 1m }, vera: { answer: deny, after: 2m } }
+        expect: { path: [..., ask_eng_vp, no_failback, ...] }
+      - row: the stages are not approved in time
+        answers: [{ mirror: west, from: 1s, consumer_lag_seconds: 3601 }]
+        people: { mary: { roles: on_call, after: 1m }, vera: { answer: never } }
+        expect: { path: [..., ask_eng_vp, no_failback, ...] }
       - row: apply_offsets fails
         commands: [{ step: apply_offsets, fails: always }]
         expect: { path: [..., apply_offsets, no_failback, ...] }
@@ -150,9 +184,10 @@ cases:
 cannot_be_walked:
   - { step: is_it_ready, on: if_unknown, because: the outcome of a step is always known }
   - { step: how_far, on: if_unknown, because: the outcome of a step is always known }
+  - { step: how_to_move, on: if_unknown, because: a scenario cannot give a mirror whose state is known and whose consumer lag is not }
   - { step: catch_up, on: refused, because: a cluster without brokers is refused before the run starts }
   - { step: both_serve, on: refused, because: a cluster without brokers is refused before the run starts }
   - { step: drain, on: refused, because: a cluster without brokers is refused before the run starts }
   - { step: secondary_follows, on: refused, because: a cluster without brokers is refused before the run starts }
-  - { step: switch_clients, on: skipped, because: its list is a constant }
+  - { step: switch_clients, on: skipped, because: its list is never empty }
   - { step: tell_failure, on: told, because: every failure has a route; only the deadline of the run leads here }

@@ -7,6 +7,9 @@
 # primary is opened to clients. The lock is checked before each action. Until the primary is opened, 'finally' rolls
 # back a run that stops; after that it reports what is left to do.
 #
+# If the last records are not copied in time, the role cto may give them up. If consumers are more than 1 hour behind,
+# they move in stages, with the approval of the role eng_vp.
+#
 # The copies arrive in topics with the secondary's prefix, so the primary keeps the records that were never mirrored.
 runbook: cluster_failback
 title: Fail back to the repaired primary cluster
@@ -19,12 +22,13 @@ parameters:
   site_folder: { type: string, default: /opt/failover, description: The directory of the site's programs if it has any }
   copy_time: { type: duration, default: 12h, description: How long copying back may take }
   drain_time: { type: duration, default: 10m, description: The longest time that producers may be paused while the last records are copied }
-  share_pause: { type: duration, default: 10m, description: How long to monitor the result before the lock is released }
+  share_pause: { type: duration, default: 10m, description: How long to monitor each stage of the consumer move and the result }
 
 settings:
   primary_alias: { type: string, default: "", description: MirrorMaker's alias of the primary; by default the parameter primary }
   secondary_alias: { type: string, default: "", description: MirrorMaker's alias of the secondary; by default the parameter secondary }
   mirror_policy: { type: enum, values: [default, identity], default: default, description: MirrorMaker's replication policy }
+  tolerated_lag: { type: duration, default: 1h, description: The largest consumer lag at which all consumers move at once }
 
 targets:
   primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
@@ -89,7 +93,7 @@ steps:
       message: |
         ${{ parameters.primary }} is repaired and still fenced. Copy the new records of ${{ parameters.secondary }} back to it?
         This may take up to ${{ parameters.copy_time }} and does not affect clients. You will be asked again before they are moved.
-        No record will be lost. Producers will then be paused until the last record is copied, for at most ${{ parameters.drain_time }}.
+        No record will be lost without another approval. Producers will then be paused until the last record is copied, for up to ${{ parameters.drain_time }}.
       from: [role:on_call, role:eng_vp]
       needed: 2
       timeout: 2h
@@ -113,12 +117,31 @@ steps:
     if_failed: no_failback
 
   # ── 3. Producers will be paused, so approvers choose the time ──
+  - id: how_to_move
+    choose:
+      - when: steps.catch_up.results[0].consumer_lag_seconds <= settings.tolerated_lag.getSeconds()
+        next: may_producers_stop
+      - otherwise: ask_eng_vp
+      - if_unknown: ask_eng_vp
+  - id: ask_eng_vp
+    title: Move the consumers in stages?
+    approve:
+      message: |
+        Consumers are ${{ steps.catch_up.results[0].consumer_lag_seconds }} s behind, and moving them all at once would overload ${{ parameters.primary }}.
+        Move them in three stages, ${{ parameters.share_pause }} apart? Producers stay paused until the last stage.
+      from: [role:eng_vp]
+      timeout: 2h
+      on_timeout: refused
+      channels: [oncall]
+    if_failed: no_failback
   - id: may_producers_stop
     title: Pause the producers now?
     approve:
       message: |
         ${{ parameters.primary }} has caught up. To copy the last records, producers must be paused for up to ${{ parameters.drain_time }}.
-        Consumers and producers then move to the primary, where consumers may read some records again. Pause the producers now?
+        If that is not enough, the role cto has 5 more minutes to decide.
+        Consumers and producers then move to the primary, where consumers may read some records again.
+        ${{ steps.ask_eng_vp.succeeded ? 'Consumers move in stages, which extends the pause. ' : '' }}Pause the producers now?
       from: [role:on_call, role:eng_vp]
       needed: 2
       timeout: 12h
@@ -153,6 +176,25 @@ steps:
       every: 3s
       consecutive: 2
     timeout: parameters.drain_time
+    if_failed: is_loss_known
+    next: lock_for_mirror
+  # The secondary is fenced, so this number cannot grow.
+  - id: is_loss_known
+    choose:
+      - when: steps.drain.results.exists(r, r.state == 'current' && r.lag_records > 0)
+        next: ask_cto
+      - otherwise: no_failback
+      - if_unknown: no_failback
+  - id: ask_cto
+    title: Fail back and lose the records that were not copied?
+    approve:
+      message: |
+        ${{ parameters.secondary }} is fenced, but its last records were not copied within ${{ parameters.drain_time }}. No cluster gets writes now.
+        Fail back to ${{ parameters.primary }} now, and lose at most ${{ steps.drain.results[0].lag_records }} records? A refusal removes the fence.
+      from: [role:cto]
+      timeout: 5m
+      on_timeout: refused
+      channels: [oncall]
     if_failed: no_failback
   - id: lock_for_mirror
     call: { runbook: failover_coordinator, with: { action: "'check'" } }
@@ -184,21 +226,35 @@ steps:
       with: { action: "'unfence'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
     if_failed: halfway
   - id: switch_clients
-    for_each: { as: clients, in: "['consumers', 'producers']" }
+    for_each:
+      as: stage
+      in: >-
+        (steps.ask_eng_vp.succeeded ? [[0, 10], [10, 50], [50, 100]] : [[0, 100]]).map(s, {'clients': dyn('consumers'), 'shares': dyn(s)})
+        + [{'clients': dyn('producers'), 'shares': dyn([0, 100])}]
     steps:
       - id: write_key
         call:
           runbook: failover_coordinator
-          with: { action: "'switch'", clients: clients, datacenter: parameters.primary, bootstrap_servers: primary_servers }
+          with:
+            action: "'switch'"
+            clients: string(stage.clients)
+            share: int(stage.shares[1])
+            datacenter: parameters.primary
+            bootstrap_servers: primary_servers
       - id: move_clients
         call:
           runbook: failover_clients
           with:
             action: "'switch'"
-            clients: clients
+            clients: string(stage.clients)
+            previous_share: int(stage.shares[0])
+            share: int(stage.shares[1])
             datacenter: parameters.primary
             bootstrap_servers: primary_servers
             site_folder: parameters.site_folder
+      - id: watch_stage
+        when: int(stage.shares[1]) < 100
+        pause: parameters.share_pause
     if_failed: halfway
   - id: canary
     title: Write and read a test record in the primary

@@ -5,10 +5,12 @@
 #
 # Findings and actions:
 # - The primary is reachable: check every precondition, and report what a failover would lose and how long it would take.
-# - Isolated for less than 5 minutes: monitor and notify.
+# - Isolated for less than 5 minutes: only monitor.
 # - Isolated for 5 minutes: fail over, with the approval of the role on_call.
 # - Records would also be lost, or that is unknown: fail over at once, with the approval of the role cto.
 # - Consumers are also 1 hour behind: fail over and move them in stages, with the approval of the role eng_vp.
+#
+# The approver accepts a limit for the loss. If the fence comes too late for that limit, the run asks again.
 #
 # Nothing changes before the approval. The lock is checked before each action. Until the secondary is opened to clients,
 # 'finally' rolls back a run that stops; after that it reports what is left to do.
@@ -25,6 +27,7 @@ parameters:
     type: duration
     default: 5m
     description: How long the primary must stay isolated before approval for a failover is requested
+  isolated_for: { type: duration, default: 0s, description: The part of detection_threshold that has passed before the run starts }
   share_pause:
     type: duration
     default: 10m
@@ -36,6 +39,10 @@ settings:
   mirror_policy: { type: enum, values: [default, identity], default: default, description: MirrorMaker's replication policy }
   mirror_stale_after: { type: duration, default: 60s, description: The age at which a heartbeat of MirrorMaker is too old }
   tolerated_loss: { type: int, default: 0, description: The most records at risk for which the role cto need not approve }
+  peak_write_rate: { type: int, default: 0, description: The most records per second that clients can write; 0 if unknown }
+  tolerated_lag: { type: duration, default: 1h, description: The largest consumer lag at which all consumers move at once }
+  fence_within: { type: duration, default: 5m, description: The time from the question to the fence that the approved loss covers }
+  restart_time: { type: duration, default: 30s, description: The time to stop the mirror and restart the clients; only for estimates }
 
 targets:
   primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
@@ -44,7 +51,8 @@ targets:
 triggers:
   # An isolated datacenter times out, so its health is unknown rather than down. 'problem' reports the timeout.
   - condition: size(primary_brokers) > 0 && primary_brokers.all(n, n.problem != '' || n.health == 'down')
-    for: 1m
+    for: 5m                                # the daemon uses detection_threshold, because the trigger sets isolated_for
+    parameters: { isolated_for: parameters.detection_threshold }
     cooldown: 10m
     limit: 6 per 24h
 # Only an approved start lifts the blast-radius limits, which would otherwise stop the failover halfway.
@@ -78,6 +86,8 @@ steps:
     if_failed: no_failover
   - id: is_it_isolated
     choose:
+      - when: steps.ask_witnesses.outcome == 'succeeded' && parameters.isolated_for >= parameters.detection_threshold
+        next: readiness
       - when: steps.ask_witnesses.outcome == 'succeeded'
         next: tell_suspicion
       - otherwise: tell_reachable
@@ -90,12 +100,15 @@ steps:
       severity: critical
       message: >-
         No witness can reach ${{ parameters.primary }}. If it is still unreachable after
-        ${{ parameters.detection_threshold }}, approval for a failover to ${{ parameters.secondary }} will be requested.
+        ${{ parameters.detection_threshold - parameters.isolated_for }}, approval for a failover to ${{ parameters.secondary }} will be requested.
   - id: watch
     title: Wait for the primary to return
     call:
       runbook: failover_witnesses
-      with: { brokers: primary_servers, other_brokers: secondary_servers, period: parameters.detection_threshold }
+      with:
+        brokers: primary_servers
+        other_brokers: secondary_servers
+        period: parameters.detection_threshold - parameters.isolated_for
     if_failed: no_failover
   - id: is_it_confirmed
     choose:
@@ -121,6 +134,7 @@ steps:
     if_failed: note_readiness
   - id: note_readiness
     set:
+      assessed_at: run.elapsed
       is_check_only: steps.witnesses_work.outcome != ''
       serving_broker: >-
         steps.witnesses_work.outcome == '' ? '' : steps.probe_primary.results.filter(r, r.problem == '' && r.serving)[0].target.name
@@ -166,10 +180,17 @@ steps:
       - when: size(problems) > 0
         next: tell_not_ready
       - when: is_check_only
-        next: check_complete
+        next: estimate
       - otherwise: describe
       - if_unknown: tell_not_assessed
 
+  # A failover makes the same checks, and its actions take about three times as many round trips to the same servers.
+  # The probes of an isolated primary add 20 seconds of timeouts.
+  - id: estimate
+    set:
+      check_time: run.elapsed
+      assessment_time: duration(string(run.elapsed.getSeconds() + 1 + 20) + 's')
+      action_time: duration(string((run.elapsed.getSeconds() + 1) * 3) + 's') + settings.restart_time
   - id: check_complete
     finish:
       outcome: not_needed
@@ -177,27 +198,33 @@ steps:
         ${{ parameters.primary }} is serving, and ${{ parameters.secondary }} is ready to take over.
         Data loss if it failed now: ${{ found.lag_records }} records, or the last ${{ found.lag_seconds }} s of writes.
         Consumer groups with translated offsets: ${{ found.groups }}, at most ${{ found.consumer_lag_seconds }} s behind.
-        Time without writes: ${{ duration('1m') + parameters.detection_threshold }} to detect the failure, the time of two
-        approvals, and the actions, whose hosts these checks reached in ${{ run.elapsed }}; moving consumers in stages
+        Expected time without writes: ${{ parameters.detection_threshold + assessment_time + action_time }}, plus the time
+        that two approvals take. That is ${{ parameters.detection_threshold }} to detect the failure, ${{ assessment_time }} to
+        assess it (these checks, which took ${{ check_time }}, and 20s of timeouts), and ${{ action_time }} for the actions
+        (three times these checks, and ${{ settings.restart_time }} from settings.restart_time). Moving consumers in stages
         adds ${{ parameters.share_pause + parameters.share_pause }}. Not checked: writing offsets and the canary record.
 
   # ── 4. Ask for approval. A timeout counts as a refusal. ──
+  # Clients may still reach the primary, so the loss grows until the fence. Their rate cannot be measured any more, so the
+  # limit allows for twice the last one, or for the site's peak rate.
   - id: describe
     set:
-      window: "'Writes after ' + string(found.last_heartbeat) + ', ' + string(found.heartbeat_age_seconds) + ' s ago, will be lost'"
-      amount: >-
-        is_measured ? 'about ' + string(found.records_at_risk) + ' records so far'
-        : 'an unknown number of records, because the mirror is not running'
-      # A primary that is cut off from the witnesses may still accept the writes of its clients.
-      growth: >-
-        !is_measured ? '' : 'If clients still reach ' + parameters.primary + ', the loss grows until it is fenced: to about '
-        + string(found.records_at_risk + int(math.ceil(found.records_per_second * 900.0))) + ' records in the 15 minutes that this question is open. '
+      rate_limit: math.greatest(int(math.ceil(found.records_per_second * 2.0)), settings.peak_write_rate)
+      window: found.heartbeat_age_seconds + settings.fence_within.getSeconds()
+      lost_writes: "'Writes after ' + string(found.last_heartbeat) + ' will be lost'"
+      extra_seconds: found.worst_case_seconds - found.heartbeat_age_seconds
+  - id: describe_loss
+    set:
+      amount: "is_measured ? 'at most ' + string(rate_limit * window) : 'an unknown number of'"
+      assumption: >-
+        is_measured ? 'The number holds while clients write at most ' + string(rate_limit) + ' records per second; the last '
+        + 'measured rate was ' + string(int(math.ceil(found.records_per_second))) + '.' : 'The mirror is not running.'
   - id: decide
     title: Choose the approver
     choose:
-      - when: "!is_measured || found.records_at_risk > settings.tolerated_loss"
+      - when: "!is_measured || rate_limit * window > settings.tolerated_loss"
         next: ask_cto
-      - when: found.consumer_lag_seconds > 3600
+      - when: found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
         next: ask_eng_vp
       - otherwise: ask_on_call
       - if_unknown: ask_cto                # an unknown loss counts as a loss
@@ -207,9 +234,10 @@ steps:
     approve:
       message: |
         ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
-        ${{ window }}: ${{ amount }}.
-        ${{ growth }}A partition that lags may lose up to ${{ found.worst_case_seconds }} s.
-        Fence it and fail over to ${{ parameters.secondary }}? This cannot be undone; returning needs a failback.
+        ${{ lost_writes }}: at most ${{ window }} s, and ${{ amount }} records.
+        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        The run asks again if the fence is not in place within ${{ settings.fence_within }} of this question.
+        Fence the primary and fail over to ${{ parameters.secondary }}? This cannot be undone; returning needs a failback.
       from: [role:on_call]
       timeout: 15m
       on_timeout: refused
@@ -221,9 +249,11 @@ steps:
     approve:
       message: |
         ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
-        ${{ window }}: ${{ amount }}.
-        ${{ growth }}A partition that lags may lose up to ${{ found.worst_case_seconds }} s.
-        Fence it and fail over to ${{ parameters.secondary }} now, without those records?
+        ${{ lost_writes }}: at most ${{ window }} s, and ${{ amount }} records.
+        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        The run asks again if the fence is not in place within ${{ settings.fence_within }} of this question.
+        Consumers are ${{ found.consumer_lag_seconds }} s behind, and will all move at once.
+        Fence the primary and fail over to ${{ parameters.secondary }} now, without those records?
       from: [role:cto]
       timeout: 15m
       on_timeout: refused
@@ -235,8 +265,9 @@ steps:
     approve:
       message: |
         ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
-        ${{ window }}: ${{ amount }}.
-        ${{ growth }}A partition that lags may lose up to ${{ found.worst_case_seconds }} s.
+        ${{ lost_writes }}: at most ${{ window }} s, and ${{ amount }} records.
+        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        The run asks again if the fence is not in place within ${{ settings.fence_within }} of this question.
         Consumers are ${{ found.consumer_lag_seconds }} s behind, and moving them all at once would overload ${{ parameters.secondary }}.
         Fence the primary and move them in three stages, ${{ parameters.share_pause }} apart?
       from: [role:eng_vp]
@@ -277,6 +308,49 @@ steps:
     call:
       runbook: failover_fence
       with: { action: "'fence'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+    if_failed: no_failover
+
+  # The loss has stopped growing. No record is given up until the secondary is opened, so a refusal still rolls back.
+  - id: time_fence
+    set: { fence_seconds: "((run.elapsed - assessed_at) + duration('999ms')).getSeconds()" }
+  - id: measure_loss
+    set: { final_window: found.heartbeat_age_seconds + fence_seconds }
+  - id: describe_final_loss
+    set: { final_amount: "is_measured ? 'at most ' + string(rate_limit * final_window) : 'an unknown number of'" }
+  - id: is_loss_approved
+    choose:
+      - when: fence_seconds <= settings.fence_within.getSeconds()
+        next: lock_for_mirror
+      - when: is_measured && rate_limit * final_window <= settings.tolerated_loss
+        next: ask_on_call_again
+      - otherwise: ask_cto_again
+      - if_unknown: ask_cto_again
+  - id: ask_on_call_again
+    title: Continue the failover with a larger loss?
+    approve:
+      message: |
+        ${{ parameters.primary }} was fenced later than the approval allowed for. No cluster gets writes now.
+        ${{ lost_writes }}: at most ${{ final_window }} s, and ${{ final_amount }} records.
+        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        Continue the failover to ${{ parameters.secondary }}? A refusal removes the fence.
+      from: [role:on_call]
+      timeout: 15m
+      on_timeout: refused
+      channels: [oncall]
+    if_failed: no_failover
+    next: lock_for_mirror
+  - id: ask_cto_again
+    title: Continue the failover with a larger loss?
+    approve:
+      message: |
+        ${{ parameters.primary }} was fenced later than the approval allowed for. No cluster gets writes now.
+        ${{ lost_writes }}: at most ${{ final_window }} s, and ${{ final_amount }} records.
+        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        Continue the failover to ${{ parameters.secondary }}? A refusal removes the fence.
+      from: [role:cto]
+      timeout: 15m
+      on_timeout: refused
+      channels: [oncall]
     if_failed: no_failover
 
   # ── 7. Stop mirroring, so that a primary that returns does not append old records after new ones ──

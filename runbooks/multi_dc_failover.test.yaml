@@ -34,7 +34,13 @@ given:
 
 cases:
   # ── Detecting the isolation ──
-  - case: the trigger fires after a minute without a response
+  - case: a partition of under five minutes starts no run and asks for no approval
+    start: on_trigger
+    timeline: [{ at: 5m20s, heal: [kafka1, kafka2] }]
+    until: 30m
+    expect: { outcome: not_started }
+
+  - case: the trigger fires after five minutes without a response
     start: on_trigger
     monitors: { every: 10s, timeout: 5s }
     expect: { outcome: succeeded, path: [witnesses_look, ..., done, how_far_did_it_come, over] }

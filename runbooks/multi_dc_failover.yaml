@@ -3,7 +3,7 @@
 # Fails over from an unreachable primary datacenter to the secondary, whose Kafka cluster mirrors the primary's.
 #
 # Findings and actions:
-# - Isolated for less than 5 minutes: monitor and notify.
+# - Isolated for less than 5 minutes: only monitor.
 # - Isolated for 5 minutes: fail over, with the approval of the role on_call.
 # - Records would also be lost: fail over without them, with the approval of the role cto.
 # - Consumers are also 1 hour behind: fail over and move them in stages, with the approval of the role eng_vp.
@@ -48,6 +48,7 @@ parameters:
     type: duration
     default: 5m
     description: How long the primary must stay isolated before approval for a failover is requested
+  isolated_for: { type: duration, default: 0s, description: The part of detection_threshold that has passed before the run starts }
   share_pause:
     type: duration
     default: 10m
@@ -64,7 +65,8 @@ targets:
 triggers:
   # An isolated datacenter times out, so its health is unknown rather than down. 'problem' reports the timeout.
   - condition: size(primary_brokers) > 0 && primary_brokers.all(n, n.problem != '' || n.health == 'down')
-    for: 1m
+    for: 5m                                # the daemon uses detection_threshold, because the trigger sets isolated_for
+    parameters: { isolated_for: parameters.detection_threshold }
     cooldown: 2h
     limit: 1 per 24h
 # The start needs approval, because the run suspends other automation before it asks about the failover.
@@ -118,8 +120,8 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        No witness can reach ${{ parameters.primary }}. If it is still unreachable after
-        ${{ parameters.detection_threshold }}, approval for a failover to ${{ parameters.secondary }} will be requested.
+        No witness can reach ${{ parameters.primary }}. If it stays unreachable for
+        ${{ parameters.detection_threshold }} in all, approval for a failover to ${{ parameters.secondary }} will be requested.
 
   - id: watch
     title: Wait for the primary to return
@@ -129,7 +131,9 @@ steps:
       until: results.exists(r, r.answered && r.exit_status == 0)
       every: 15s
       consecutive: 3
-    timeout: parameters.detection_threshold
+    # After the trigger has waited, the witnesses still get a minute to see the primary return.
+    timeout: >-
+      parameters.isolated_for < parameters.detection_threshold ? parameters.detection_threshold - parameters.isolated_for : duration('1m')
     if_timed_out: confirm                  # the primary did not return
     if_failed: cannot_tell
   - id: tell_return

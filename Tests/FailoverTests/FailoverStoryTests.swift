@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 /// Runs whole failovers between two lab clusters, and checks which runbook a configuration gets.
@@ -9,7 +10,7 @@ import Testing
 /// `make test-failover` runs the other stories of `scripts/failover-lab`.
 @Suite struct FailoverStoryTests {
     @Test(
-        .enabled(if: PrivateNetwork.isAvailable, "it needs a network namespace with nftables"),
+        .enabled(if: canFilterInPrivateNetwork, "it needs a network namespace with nftables"),
         .serialized,
         arguments: [["failback"], (ConsulServer.program == nil ? [] : ["--consul"]) + ["one-way"]]
     )

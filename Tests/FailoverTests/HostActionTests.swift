@@ -29,7 +29,7 @@ import Testing
         return "{ \(commands.joined(separator: ", ")) }"
     }
 
-    @Test(.enabled(if: PrivateNetwork.isAvailable, "it needs a network namespace with nftables"))
+    @Test(.enabled(if: canFilterInPrivateNetwork, "it needs a network namespace with nftables"))
     func `witnesses tell an isolated cluster from a reachable one and from their own isolation`() async throws {
         let network = try await PrivateNetwork()
         let server = try TestServer.withOwnHome(self.project, options: [network.sshdOption])
@@ -56,7 +56,7 @@ import Testing
         withExtendedLifetime((network, server)) {}
     }
 
-    @Test(.enabled(if: PrivateNetwork.isAvailable, "it needs a network namespace with nftables"))
+    @Test(.enabled(if: canFilterInPrivateNetwork, "it needs a network namespace with nftables"))
     func `the firewall blocks the clients of one datacenter, also after a reboot`() async throws {
         let network = try await PrivateNetwork()
         let server = try TestServer.withOwnHome(self.project, options: [network.sshdOption])

@@ -6,12 +6,6 @@ import TestSupport
 
 /// A network namespace with only a loopback interface, on which one server listens on port 9092 of every address.
 final class PrivateNetwork {
-    /// Whether this process can create such a namespace and use nftables in it.
-    static let isAvailable: Bool = {
-        let trial = "PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && nft add table inet test"
-        return (try? runProgram("/usr/bin/unshare", ["--net", "/bin/sh", "-c", trial])) == 0
-    }()
-
     private let server: Int32
     private var option: String { "--net=/proc/\(self.server)/ns/net" }
 

@@ -77,8 +77,8 @@ import Testing
     // blocking answer to a successful failover.
     @Test(arguments: [
         ("{ ssh: can-reach, on: witness2, silent: true, from: 1m }", "cannot_tell"),
-        ("{ ssh: can-reach, on: witness2, exit_status: 2, from: 7m }", "cannot_tell"),
-        ("{ ssh: can-reach, on: witness2, exit_status: 0, from: 7m }", "it_came_back"),
+        ("{ ssh: can-reach, on: witness2, exit_status: 2, from: 6m }", "cannot_tell"),
+        ("{ ssh: can-reach, on: witness2, exit_status: 0, from: 6m }", "it_came_back"),
         ("{ kafka: { offline: 1 }, on: kafka4 }", "unfit"),
         ("{ kafka: {}, on: kafka4, silent: true }", "unfit"),
         ("{ ssh: [lock, held], exit_status: 1 }", "hand_over"),

@@ -23,15 +23,6 @@ struct DroppingNetwork {
         try self.run("ip link set lo up")
     }
 
-    /// Whether this process can create such a namespace.
-    static var isAvailable: Bool {
-        let trial = """
-            PATH=$PATH:/usr/sbin:/sbin
-            ip link set lo up && nft 'add table inet test; add chain inet test swallow { type filter hook input priority 0; }'
-            """
-        return (try? TestServer.run("/usr/bin/unshare", ["--net", "/bin/sh", "-c", trial])) != nil
-    }
-
     func drop(_ direction: Direction, port: UInt16) throws {
         var rules = ["add table inet test", "add chain inet test swallow { type filter hook input priority 0; }"]
         if direction != .fromTheHost {

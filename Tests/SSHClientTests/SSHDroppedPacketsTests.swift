@@ -3,6 +3,7 @@
 
 import Foundation
 import SSHClient
+import TestSupport
 import Testing
 
 /// Tests a network that drops packets, so that a peer disappears silently and nothing is acknowledged.
@@ -11,7 +12,7 @@ import Testing
 /// created, the tests are reported as skipped, and `SSHLivenessTests` covers the same behaviour with a frozen sshd.
 @Suite(
     .enabled("a network of its own needs root, and the programs unshare, nsenter, ip and nft") {
-        DroppingNetwork.isAvailable
+        canFilterInPrivateNetwork
     }
 )
 struct SSHDroppedPacketsTests {

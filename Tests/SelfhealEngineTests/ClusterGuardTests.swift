@@ -65,6 +65,28 @@ import Testing
         #expect((refusal == nil) == isAdmitted)
     }
 
+    // Counted over both clusters, the first case would be at 33 % and the second at 67 %.
+    @Test(arguments: [(["a2"], false), (["b1", "b2", "b3"], true)])
+    func `the panic threshold counts only the nodes of the target's cluster`(down: [String], isAdmitted: Bool) throws {
+        let (original, act) = try Self.run("targets: a1")
+        var binding = original
+        for index in binding.inventory.nodes.indices {
+            binding.inventory.nodes[index].roles = ["web"]
+            binding.inventory.nodes[index].monitor = .tcp(port: "main")
+        }
+        var admission = Admission(binding, isUnattended: true, panicThreshold: 40)
+        var observations = Admission.Observations()
+        observations.monitored = binding.inventory.nodes.map { node in
+            ProbeReport(target: node.name, facts: ["serving": .bool(!down.contains(node.name.text))])
+        }
+        var ledger = ChangeLedger()
+        var ticket = ledger.announce(act, in: binding.inventory, at: Self.now)
+        let evidence = Admission.Evidence(now: Self.now, limits: BlastRadiusLimits(), observations: observations)
+        let refusal = admission.admit(&ticket, given: evidence, ledger: &ledger)
+        #expect((refusal == nil) == isAdmitted)
+        #expect(admission.checks(for: act).monitored == ["a1", "a2", "a3"])
+    }
+
     @Test(arguments: [BlastRadiusLimits(perRun: 1), BlastRadiusLimits(together: SharedBlastRadiusLimits(targets: 1))])
     func `each cluster has its own blast-radius limits`(limits: BlastRadiusLimits) throws {
         let binding = try Self.run("targets: a1").binding

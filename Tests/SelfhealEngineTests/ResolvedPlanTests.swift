@@ -52,6 +52,32 @@ import Testing
         #expect(settled.plan.parameters.map(\.defaultValue) == [.int(3)])
     }
 
+    @Test func `only a trigger that sets isolated_for waits for the configured detection threshold`() throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: mend
+            parameters:
+              detection_threshold: { type: duration, default: 5m }
+              isolated_for: { type: duration, default: 0s }
+            targets: { brokers: { role: kafka_broker } }
+            triggers:
+              - condition: brokers.all(n, n.health == 'down')
+                for: 5m
+                parameters: { isolated_for: parameters.detection_threshold }
+              - { condition: "brokers.exists(n, n.health == 'down')", for: 1m }
+            steps:
+              - id: settle
+                pause: parameters.detection_threshold - parameters.isolated_for
+
+            """
+        )
+        let text = "cluster: { nodes: [{ host: a }] }\ndefaults: { mend: { detection_threshold: 10m } }\n"
+        let document = YAMLDocument.parse(MarkedSource(path: "selfheal.yaml", text).file, features: .configuration)
+        let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: "/etc")
+        let resolved = ResolvedPlan(plan, by: try #require(loaded.configuration))
+        #expect(resolved.plan.triggers.map(\.holdsFor) == [.minutes(10), .minutes(1)])
+    }
+
     @Test(arguments: [
         (132, "mend: { rounds: ❶many❶ }"), (132, "mend: { ❶round❶: 3 }"), (133, "❶mendd❶: { rounds: 3 }"),
     ])

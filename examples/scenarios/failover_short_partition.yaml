@@ -29,5 +29,5 @@ answers:
 people:
   ada: { roles: [sre, on_call], answer: grant, after: 3m }
 
-start: on_trigger
+start: { at: 90s }                         # manually; the trigger would not fire
 until: 2h

@@ -37,8 +37,23 @@ package struct ResolvedPlan: Sendable {
             }
         }
         diagnostics += Self.give(configuration.defaults, configuration.secrets, to: &settled)
+        Self.applyDetectionThreshold(to: &settled)
         self.plan = settled
         self.diagnostics = diagnostics.inSourceOrder()
+    }
+
+    /// Makes a failover's trigger wait for `detection_threshold`, because the start of its run needs approval.
+    ///
+    /// This applies to a trigger that sets `isolated_for`, which tells the run that this time has passed.
+    private static func applyDetectionThreshold(to plan: inout Plan) {
+        let parameter = plan.parameters.first { $0.name == "detection_threshold" }
+        guard case .span(let threshold)? = parameter?.defaultValue else {
+            return
+        }
+        for index in plan.triggers.indices
+        where (plan.triggers[index].parameters ?? []).contains(where: { $0.name == "isolated_for" }) {
+            plan.triggers[index].holdsFor = threshold
+        }
     }
 
     private static func give(
