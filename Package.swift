@@ -182,18 +182,18 @@ let package = Package(
             "Runtime/SelfhealEngine",
             [
                 "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests",
-                "HostCommands", "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor",
-                "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
-                "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI",
-                "SystemIO",
+                "HostCommands", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Probes", "RunCore",
+                "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
+                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
+                "SocketAPI", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
-                "Console", "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan",
-                "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
-                "SystemIO", "WebAPI",
+                "Console", "ControlAPI", "Doctor", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore",
+                "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration",
+                "SelfhealEngine", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -210,6 +210,7 @@ let package = Package(
             "Adapters/Notifications",
             ["Crypto", "CurlTransfer", "RunCore", "RunPlan", "RunPorts", "RunVocabulary"]
         ),
+        module("Adapters/OIDCClient", ["CurlTransfer", "JWTKit", "RunVocabulary"]),
         module("Adapters/Commands/CommandReceipts"),
         module(
             "Adapters/Commands/HostCommands",
@@ -248,7 +249,7 @@ let package = Package(
             "Server/HTTPService",
             [
                 "HTTPTypes", "Hummingbird", "HummingbirdCore", "Logging", "NIOCore", "NIOHTTP1", "NIOHTTPTypes",
-                "NIOHTTPTypesHTTP1", "NIOPosix",
+                "NIOHTTPTypesHTTP1", "NIOPosix", "NIOSSL",
             ]
         ),
 
@@ -376,7 +377,7 @@ let package = Package(
             "InventoryImportTests",
             ["InventoryImport", "RunPlan", "RunbookSource", "RunbookYAML", "SelfhealConfiguration"]
         ),
-        tests("WebTests", ["CurlTransfer", "RunVocabulary", "TestSupport", "selfheal"]),
+        tests("WebTests", ["CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "TestSupport", "selfheal"]),
         tests("IntegrationTests", ["LabBrokers", "TestSupport", "selfheal"]),
         tests(
             "LanguageServerTests",

@@ -226,7 +226,7 @@ private struct Example {
         "base and production": (false, [534, 583]),
         "base alone": (true, []),
         "plugins": (false, [583]),
-        "network security": (false, [583]),
+        "network security": (true, []),
         "dashboards": (true, [500]),
         "disaster recovery": (false, [583]),
         "high availability": (false, [583]),
@@ -349,7 +349,7 @@ private struct Example {
     }
 
     @Test func `a refused legacy key names its replacement`() throws {
-        for name in ["plugins", "high availability", "disaster recovery", "network security"] {
+        for name in ["plugins", "high availability", "disaster recovery"] {
             let example = try #require(Self.examples.first { $0.name == name })
             for diagnostic in Self.load(example).diagnostics {
                 #expect(diagnostic.help?.contains("; remove it") == true, "\(name): \(diagnostic.message)")

@@ -65,6 +65,39 @@ import Testing
         #expect(try await site.remote("runs", as: "shl_wrong").status == 1)
     }
 
+    @Test func `a long run that was read while it waited looks the same as after a restart`() async throws {
+        let runbook = """
+            runbook: clean
+            steps:
+              - id: each
+                for_each: { as: number, in: "\(Array(1...110))", serial: 10 }
+                steps: [{ id: say, run: { local: true, command: [echo, "${{ number }}"], effect: reads } }]
+              - id: ask
+                approve: { message: Go on?, from: [role:sre], timeout: 30m, on_timeout: refused }
+            """
+        let site = try Site(files: ["clean.yaml": runbook])
+        let first = try await site.serve()
+        defer { first.signal(SIGKILL) }
+        let (run, token) = (try await site.runAtGate().run, try await site.token(for: "lin"))
+        #expect(try await site.remote("cancel", run, as: token).status == 0)
+        try await first.writes("ended as cancelled")
+        let extended = try await site.call("/runs/\(run)", as: token).json
+        #expect(extended["commands"]?.arrayValue?.count == 110 && extended["summary"]?["outcome"] == "cancelled")
+        for (state, count) in [
+            ("cancelled", 1), ("ended", 1), ("failed", 0), ("waiting_for_approval", 0), ("ended_in_doubt", 0),
+        ] {
+            #expect(
+                try await site.call("/runs?state=\(state)", as: token).json["runs"]?.arrayValue?.count == count,
+                "\(state)"
+            )
+        }
+        first.signal(SIGKILL)
+        _ = try await first.end()
+        let second = try await site.serve()
+        defer { second.signal(SIGKILL) }
+        #expect(try await site.call("/runs/\(run)", as: token).json == extended)
+    }
+
     @Test func `a wrong request gets a problem document and changes nothing`() async throws {
         let site = try Site()
         let daemon = try await site.serve()

@@ -61,10 +61,10 @@ final class Site: Sendable {
         try self.configure(sections)
     }
 
-    func configure(_ sections: String) throws {
+    func configure(_ sections: String, http: String = "") throws {
         let text = """
             cluster: { name: shop, nodes: [{ name: web1, host: 127.0.0.1, roles: [web] }] }
-            http: { listen: "127.0.0.1:\(self.port)" }
+            http: { listen: "127.0.0.1:\(self.port)", \(http) }
             watch: { manual: [greet.yaml, clean.yaml] }
             \(sections)
 

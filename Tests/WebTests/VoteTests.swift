@@ -38,6 +38,33 @@ import Testing
         #expect(try await site.call("/runs/\(run)", as: lin).json["commands"]?[0]?["stdout"] == "cleaning deep\n")
     }
 
+    @Test func `a vote of the requester, for another run or step, or after a denial does not count`() async throws {
+        let people = Site.people.replacing("[starter]", with: "[starter, sre]")
+        let site = try Site("\(people)\n\(Site.permissions)")
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (oli, lin, max) = (
+            try await site.token(for: "oli"), try await site.token(for: "lin"), try await site.token(for: "max")
+        )
+        let old = try await site.runAtGate()
+        let vote: JSON = ["digest": .string(old.digest)]
+        #expect(try await site.call("/runs/\(old.run)/approve", vote, as: oli).status == 409)
+        #expect(
+            try await site.call(
+                "/runs/\(old.run)/approve",
+                ["digest": .string(old.digest), "step": "../ask?#%0a<b>"],
+                as: lin
+            ).status == 409
+        )
+        #expect(try await site.call("/runs/\(old.run)/deny", vote, as: max).status == 200)
+        #expect(try await site.call("/runs/\(old.run)/approve", vote, as: lin).status == 409)
+        try await daemon.writes("ended as")
+        let new = try await site.runAtGate().run
+        #expect(try await site.call("/runs/\(new)/approve", vote, as: lin).status == 409)
+        #expect(try await site.call("/runs/\(new)", as: lin).json["gates"]?[0]?["approved_by"] == [])
+        #expect(try await site.call("/runs/\(old.run)", as: lin).json["commands"] == [])
+    }
+
     @Test func `the approval and the token of a removed person are void`() async throws {
         let site = try Site()
         let daemon = try await site.serve()

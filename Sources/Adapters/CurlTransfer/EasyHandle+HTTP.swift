@@ -19,6 +19,10 @@ extension EasyHandle {
         }
         if let path = request.unixSocket { self.set(CURLOPT_UNIX_SOCKET_PATH, path) }
         self.trust(request.trustedAuthorities)
+        if let identity = request.identity {
+            self.set(CURLOPT_SSLCERT, identity.certificate)
+            self.set(CURLOPT_SSLKEY, identity.key)
+        }
         self.received.bodyLimit = request.responseLimit
         self.received.truncatesBody = request.truncatesResponse
         self.installPreRequestCallback()

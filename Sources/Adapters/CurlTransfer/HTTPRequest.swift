@@ -32,6 +32,8 @@ package struct HTTPRequest: Sendable {
     var isConnectOnly = false
     /// A PEM file of certificate authorities to trust instead of the system's.
     package var trustedAuthorities: String?
+    /// The client certificate to present.
+    package var identity: TLSConnection.Identity?
     package var proxy: HTTPProxy
 
     package init(

@@ -9,8 +9,8 @@ package import RunVocabulary
 ///
 /// It receives a run's events and effects in order, and keeps only the history that later lines need: when a step was
 /// entered, the name of each command, and the probe results.
-package struct Timeline {
-    package enum Weight: String {
+package struct Timeline: Sendable {
+    package enum Weight: String, Sendable {
         /// A step starts or ends, an approval is requested, or the run ends.
         case main
         /// An event within a step.
@@ -19,7 +19,7 @@ package struct Timeline {
         case alarm
     }
 
-    package struct Line {
+    package struct Line: Sendable {
         package var at: Instant
         package var weight: Weight
         package var text: String
@@ -38,7 +38,7 @@ package struct Timeline {
     /// Whether a command's output is shown after its result.
     ///
     /// In live progress it has already been streamed.
-    var showsOutput = false
+    package var showsOutput = false
 
     /// Creates a timeline for a terminal with `width` columns.
     package init(of run: RunID, width: Int = 120) {

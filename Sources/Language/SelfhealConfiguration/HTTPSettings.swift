@@ -29,6 +29,16 @@ package struct HTTPSettings: Hashable, Settings {
         }
     }
 
+    /// The files with which the listener serves HTTPS.
+    package struct TLS: Hashable, Sendable {
+        package var certificate: String
+        package var key: String
+        package var clientAuthorities: String?
+        package var requiresClientCertificate: Bool
+
+        package var files: [String] { [self.certificate, self.key, self.clientAuthorities].compactMap { $0 } }
+    }
+
     /// A numeric address, such as `127.0.0.1` or `::1`.
     package var address: String
     package var port: Int
@@ -37,11 +47,12 @@ package struct HTTPSettings: Hashable, Settings {
     package var webhooks: [Webhook]
     /// The address at which users reach the server, without a final slash.
     package var publicURL: String?
+    package var tls: TLS?
 
     /// The public address, or else one for this machine.
     package var baseURL: String {
         let host = ["0.0.0.0": "127.0.0.1", "::": "::1"][self.address] ?? self.address
-        return self.publicURL ?? "http://\(WebURL.bracketed(host)):\(self.port)"
+        return self.publicURL ?? "\(self.tls == nil ? "http" : "https")://\(WebURL.bracketed(host)):\(self.port)"
     }
 
     package init() {
@@ -66,6 +77,7 @@ extension KeyTable {
                 .text,
                 "The address at which users reach the daemon, such as https://selfheal.example.com. Links use it."
             ),
+            Key("tls", .table(.listenerTLS), "The certificate for HTTPS. Without it, the listener serves plain HTTP."),
             Key(
                 "alertmanager",
                 .table(.httpKey),

@@ -35,6 +35,9 @@ package struct SelfhealConfiguration: Hashable, Settings {
     /// The permissions by role, or `nil` without `security.rbac`.
     package var permissions: [String: [Permission]]?
     package var audit = AuditSettings()
+    package var network = NetworkSettings()
+    /// The identity provider for the console, if any.
+    package var oidc: OIDCSettings?
     /// The monitoring settings and limits of `selfheal serve`.
     package var watch = MonitorSettings()
     /// The paths of the runbooks that the daemon starts, in file order.
@@ -187,6 +190,10 @@ package struct Person: Hashable, Sendable {
     package var name: PersonName
     /// The local user who acts as this person, if any.
     package var unixUser: String?
+    /// A subject alternative name of the person's client certificate.
+    package var certificate: String?
+    /// The person's `sub` claim at the issuer of `security.oidc`.
+    package var oidcSubject: String?
     package var roles: [String]
 
     package init(name: PersonName, unixUser: String? = nil, roles: [String] = []) {
@@ -264,7 +271,7 @@ extension SelfhealConfiguration {
             "The pruning of finished runs. By default they are kept forever."
         ),
         Key("store", .table(storeKeys), "The location of the store."),
-        Key("security", .table(securityKeys), "Rules for approvals, permissions and the audit log."),
+        Key("security", .table(securityKeys), "Rules for approvals, sign-in, permissions, networks and the audit log."),
     ]
 
     private static let layer = ValueType.map(.anything).named("layer", label: "configuration")
@@ -321,6 +328,8 @@ extension SelfhealConfiguration {
                 "Whether any user may vote as another with --as. Use it only in the lab."
             ),
             Key("audit", .table(.audit), "The audit log."),
+            Key("network", .table(.network), "TLS settings, proxies, networks and rate limits of the HTTP listener."),
+            Key("oidc", .table(.oidc), "Single sign-on to the console with OpenID Connect."),
             Key("rbac", .table(.rbac), "The permissions of roles."),
             Key("ssl", .table(.securitySSL), "Other tools' name for 'kafka: { tls: true }'."),
             Key("sasl", .table(.securitySASL), "Other tools' way to require 'kafka.sasl'."),

@@ -20,16 +20,17 @@ package enum UnsupportedKeys {
     package static let notifications: Set<String> = ["escalation"]
 
     package static let security: Set<String> = [
-        "access_control", "authentication", "authorization", "credentials", "encryption", "network",
+        "access_control", "authentication", "authorization", "credentials", "encryption",
         "rate_limiting", "tls", "vault",
     ]
 
     /// The equivalent in Selfheal of each key.
     static let instead: [String: String] = [
-        "access_control": "use a firewall to restrict access to 'http: { listen: … }'",
+        "access_control": "list the networks under 'security.network.access_control'",
         "alert_thresholds": "set thresholds in a monitor's 'healthy:'",
         "alerts": "define alerts in Prometheus, which can scrape /metrics on 'http: { listen: … }'",
         "audit": "the audit log is on by default, and its settings are under 'security.audit'",
+        "authentication": "use 'selfheal token create', 'selfheal login-link' or 'security.oidc'",
         "concurrent_checks": "probes always run concurrently",
         "dashboards": "define dashboards in Grafana, from /metrics on 'http: { listen: … }'",
         "disaster_recovery":
@@ -37,10 +38,10 @@ package enum UnsupportedKeys {
         "escalation": "escalate in a runbook, with 'approve' timeouts and 'notify'",
         "high_availability": "one daemon owns the store, and resumes its runs after a restart",
         "metrics": "metrics are served at /metrics on 'http: { listen: … }'",
-        "network": "use a firewall to restrict access, and set 'tls' and 'ca_file' on each channel",
         "plugins": "the daemon loads no plug-ins; send external measurements as alerts to 'http:'",
-        "rate_limiting": "use 'watch: { limit: … }' to limit how often runs start",
+        "rate_limiting": "limit requests with 'security.network.rate_limiting', and runs with 'watch: { limit: … }'",
         "thresholds": "set thresholds in a monitor's 'healthy:'",
+        "tls": "set the listener's certificate under 'http.tls', and its protocol under 'security.network.tls'",
         "vault": "read secrets from the environment or a file: \"${NAME}\", \"${file:PATH}\"",
     ]
 

@@ -10,6 +10,8 @@ package struct Principal: Hashable, Sendable {
         case unixUser(String)
         case token(id: String)
         case session(id: String)
+        /// A client certificate with this subject alternative name.
+        case certificate(name: String)
         case anonymous
     }
 
@@ -70,6 +72,9 @@ package struct Principal: Hashable, Sendable {
             return
         }
         let permission = Permission(action, on: resource ?? Permission.everything).text
+        guard self.isListed || !self.isRemote || action == .read || action == .audit else {
+            throw ControlFailure(.forbidden, "\(self.name) is not listed under 'people:', and so can only read")
+        }
         throw ControlFailure(
             .forbidden,
             "\(self.name) lacks the permission '\(permission)'; grant it to one of their roles under 'security.rbac.permissions'"

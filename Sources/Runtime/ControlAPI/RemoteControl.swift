@@ -14,6 +14,18 @@ package protocol RemoteControl: ControlAPI {
     func principal(ofSession session: Secret<String>) async throws(ControlFailure) -> Principal?
     /// Exchanges the code of a sign-in link for a session, once.
     func startSession(withLink code: Secret<String>) async throws(ControlFailure) -> Session?
+    /// Returns the one person whom the names of a verified client certificate identify, if any.
+    func principal(ofCertificate names: [String]) -> Principal?
+    func startSession(withCertificate names: [String]) async throws(ControlFailure) -> Session?
+    var hasIdentityProvider: Bool { get }
+    /// Returns the address at which the identity provider signs a user in; `attempt` is a random text that only their browser keeps.
+    func providerURL(for attempt: Secret<String>, returningTo path: String) async throws(ControlFailure) -> String
+    /// Exchanges the query with which the browser returned from the identity provider for a session.
+    func startSession(
+        withProviderAnswer query: [String: String],
+        to attempt: Secret<String>,
+        at path: String
+    ) async throws(ControlFailure) -> Session
     func endSession(_ session: Secret<String>) async throws(ControlFailure)
 
     // MARK: Reading
@@ -30,8 +42,8 @@ package protocol RemoteControl: ControlAPI {
     func runs(_ query: RunQuery, as principal: Principal) async throws(ControlFailure) -> RunPage
     /// Returns a run with its timeline from a line on, or with the end of its timeline for `nil`.
     func run(_ id: String, from line: Int?, as principal: Principal) async throws(ControlFailure) -> RunDetail
-    /// Streams changes until the caller stops reading, or falls too far behind.
-    func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<Change>
+    /// Streams batches of changes until the caller stops reading, or falls too far behind.
+    func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<[EncodedChange]>
 
     // MARK: Analysis
 

@@ -61,7 +61,7 @@ package enum RunbookFit {
         let fit = Preflight(
             preview,
             of: binding,
-            people: configuration.people,
+            people: configuration.possibleApprovers,
             channels: configuration.channels.map(\.name) + incomplete.map(\.name)
         )
         let roles = Set(binding.inventory.nodes.flatMap(\.roles))

@@ -9,6 +9,7 @@ import HostCommands
 import LiveProbes
 import Monitoring
 import Notifications
+import OIDCClient
 import Probes
 import RunCore
 import RunExecutor
@@ -58,8 +59,10 @@ package final class Engine: Sendable {
     let locks: LockManager
     let freezes: FreezeStore
     let credentials: CredentialService
+    let oidc: OIDCClient
     let keyedStarts: KeyedStarts
     let changeFeed = ChangeFeed()
+    let runViews = RunViewCache()
     let votes = VoteQueue()
     let verifier = BackgroundVerifier()
     let simulator = BackgroundSimulator()
@@ -129,6 +132,7 @@ package final class Engine: Sendable {
         self.credentials = CredentialService(audit: self.auditTrail)
         self.keyedStarts = KeyedStarts(store: self.store)
         self.transfer = CurlTransfer()
+        self.oidc = OIDCClient(over: self.transfer)
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
         self.settings = Mutex(try Settings(configuration, over: self.transfer))

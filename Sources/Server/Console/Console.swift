@@ -48,12 +48,14 @@ package struct Console: Sendable {
 
     /// Every route of the console.
     ///
-    /// Only a POST changes anything, and every POST needs its form's token.
+    /// Apart from the return from the identity provider, only a POST changes anything. Every POST needs its form's token.
     private var table: [Route] {
         [
             Route("GET", "/assets/{name}", .anyone) { try self.asset($0) },
             Route("GET", "/login", .anyone) { self.signInPage($0) },
             Route("POST", "/login", .anyone) { try await self.signIn($0) },
+            Route("GET", "/login/oidc", .anyone) { try await self.goToProvider($0) },
+            Route("GET", Self.callbackPath, .anyone) { try await self.returnFromProvider($0) },
             Route("POST", "/logout", .signedIn) { try await self.signOut($0) },
             Route("GET", "/", .permission(.read)) { try await self.overview($0) },
             Route("POST", "/freeze", .permission(.freeze)) { try await self.freeze($0) },
@@ -127,6 +129,13 @@ package struct Console: Sendable {
             let failure = error as? ControlFailure ?? ControlFailure(.unavailable, "\(error)")
             refusal = failure.detail
             let title = [403: "Not allowed", 404: "Not found", 503: "Unavailable"][failure.httpStatus] ?? "Refused"
+            if route.path.hasPrefix("/login/") {
+                return self.signInPage(
+                    visit,
+                    problem: "Single sign-on failed: \(failure.detail).",
+                    status: failure.httpStatus
+                )
+            }
             return visit.page("failure", title: title, ["detail": failure.detail], status: failure.httpStatus)
         }
     }

@@ -9,26 +9,40 @@ import NIOCore
 import NIOHTTP1
 import NIOHTTPTypes
 import NIOHTTPTypesHTTP1
+import NIOSSL
 import Synchronization
 
 /// One client, as Hummingbird serves it.
 ///
 /// ```
-///     bytes ─▶ parser ─▶ one request at a time ─▶ ConnectionGuard ─▶ Hummingbird ─▶ handler
+///     bytes ─▶ TLS ─▶ parser ─▶ one request at a time ─▶ ConnectionGuard ─▶ Hummingbird ─▶ handler
 /// ```
 struct GuardedChannel: HTTPChannelHandler {
     let responder: HTTPChannelHandler.Responder
     private let limits: HTTPLimits
     private let hooks: HTTPHooks
     private let connections: OpenConnections
+    private let tls: (@Sendable () -> ServerTLS)?
 
-    init(limits: HTTPLimits, hooks: HTTPHooks, connections: OpenConnections, routes: RouteTable, logger: Logger) {
+    init(
+        limits: HTTPLimits,
+        hooks: HTTPHooks,
+        tls: (@Sendable () -> ServerTLS)?,
+        connections: OpenConnections,
+        routes: RouteTable,
+        logger: Logger
+    ) {
         self.limits = limits
         self.hooks = hooks
         self.connections = connections
+        self.tls = tls
         self.responder = { request, writer, channel in
             let source = ApplicationRequestContextSource(channel: channel, logger: logger)
-            let response = try await routes.respond(to: request, from: source)
+            var client = HTTPClient(address: channel.remoteAddress?.ipAddress ?? "", isEncrypted: tls != nil)
+            if tls?().asksForCertificates == true {
+                client.certificateNames = await channel.certificateNames()
+            }
+            let response = try await routes.respond(to: request, of: client, from: source)
             try await writer.write(response: response.head, body: response.body)
         }
     }
@@ -44,6 +58,9 @@ struct GuardedChannel: HTTPChannelHandler {
             parser.maxHeaderListSize = self.limits.headBytes
             parser.maxHeaderFieldCount = self.limits.headers
             let pipeline = channel.pipeline.syncOperations
+            if let tls = self.tls {
+                try pipeline.addHandler(NIOSSLServerHandler(context: tls().context))
+            }
             try pipeline.configureHTTPServerPipeline(
                 withPipeliningAssistance: true,
                 withErrorHandling: false,
@@ -52,7 +69,7 @@ struct GuardedChannel: HTTPChannelHandler {
                 withDecoderLimitConfiguration: parser
             )
             try pipeline.addHandler(ConnectionGuard(self.limits, self.hooks, self.connections))
-            try pipeline.addHandler(HTTP1ToHTTPServerCodec(secure: false))
+            try pipeline.addHandler(HTTP1ToHTTPServerCodec(secure: self.tls != nil))
             return PendingClient(
                 try NIOAsyncChannel(
                     wrappingChannelSynchronously: channel,

@@ -1,6 +1,15 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+/// The sender of a request.
+package struct HTTPClient: Hashable, Sendable {
+    /// The IP address, or an empty text if it is unknown.
+    package var address = ""
+    package var isEncrypted = false
+    /// The subject alternative names of the verified client certificate.
+    package var certificateNames: [String] = []
+}
+
 package struct HTTPRequest: Hashable, Sendable {
     package var method: String
     /// The path without the query.
@@ -12,6 +21,7 @@ package struct HTTPRequest: Hashable, Sendable {
     package var parameters: [String: String] = [:]
     /// The decoded query, with the last value of each name.
     package var query: [String: String] = [:]
+    package var client = HTTPClient()
 
     package init(method: String, path: String, headers: [HTTPHeader] = [], body: [UInt8] = []) {
         self.method = method
@@ -91,6 +101,8 @@ package struct HTTPHooks: Sendable {
 
     /// Changes the format of such a refusal, if its head could be read.
     package var format: @Sendable (HTTPRequest, HTTPAnswer) -> HTTPAnswer = { $1 }
+    /// Surrounds every handler, and can change the request and the answer, or answer in the handler's place.
+    package var middleware: @Sendable (HTTPRequest, _ next: HTTPServer.Handler) async -> HTTPAnswer = { await $1($0) }
 
     package init() {}
 }

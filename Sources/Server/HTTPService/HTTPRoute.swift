@@ -25,27 +25,33 @@ struct RouteTable: Sendable {
         .get, .head, .post, .put, .patch, .delete, .options, .trace, .connect,
     ]
 
-    private let responder: RouterResponder<BasicRequestContext>
+    private let responder: RouterResponder<ClientContext>
 
     /// Builds the table; `fallback` answers the requests that match no route.
     init(_ routes: [HTTPRoute], hooks: HTTPHooks, fallback: @escaping HTTPServer.Handler) {
-        let router = Router()
-        router.add(middleware: Fallback(handler: fallback))
+        let router = Router(context: ClientContext.self)
+        router.add(middleware: Fallback(handler: fallback, hooks: hooks))
         for (path, routes) in Dictionary(grouping: routes, by: \.path) {
             for method in Self.methods {
                 let handler =
                     routes.first { $0.methods.contains(method.rawValue) }?.handler
                     ?? Self.refusal(allowing: routes.flatMap(\.methods), hooks)
                 router.on(RouterPath(path), method: method) { request, context in
-                    try await request.answered(by: handler, parameters: context.parameters)
+                    try await request.answered(by: handler, hooks, context)
                 }
             }
         }
         self.responder = router.buildResponder()
     }
 
-    func respond(to request: Request, from source: ApplicationRequestContextSource) async throws -> Response {
-        try await self.responder.respond(to: request, context: BasicRequestContext(source: source))
+    func respond(
+        to request: Request,
+        of client: HTTPClient,
+        from source: ApplicationRequestContextSource
+    ) async throws -> Response {
+        var context = ClientContext(source: source)
+        context.client = client
+        return try await self.responder.respond(to: request, context: context)
     }
 
     private static func refusal(allowing methods: [String], _ hooks: HTTPHooks) -> HTTPServer.Handler {
@@ -59,22 +65,36 @@ struct RouteTable: Sendable {
 
     private struct Fallback: RouterMiddleware {
         let handler: HTTPServer.Handler
+        let hooks: HTTPHooks
 
         @concurrent func handle(
             _ request: Request,
-            context: BasicRequestContext,
-            next: @concurrent (Request, BasicRequestContext) async throws -> Response
+            context: ClientContext,
+            next: @concurrent (Request, ClientContext) async throws -> Response
         ) async throws -> Response {
             guard context.endpointPath == nil else {
                 return try await next(request, context)
             }
-            return try await request.answered(by: self.handler, parameters: context.parameters)
+            return try await request.answered(by: self.handler, self.hooks, context)
         }
     }
 }
 
+private struct ClientContext: RequestContext {
+    var coreContext: CoreRequestContextStorage
+    var client = HTTPClient()
+
+    init(source: ApplicationRequestContextSource) {
+        self.coreContext = CoreRequestContextStorage(source: source)
+    }
+}
+
 extension Request {
-    fileprivate func answered(by handler: HTTPServer.Handler, parameters: Parameters) async throws -> Response {
+    fileprivate func answered(
+        by handler: HTTPServer.Handler,
+        _ hooks: HTTPHooks,
+        _ context: ClientContext
+    ) async throws -> Response {
         // `ConnectionGuard` already holds the whole body, and has enforced its limit.
         let body = try await self.body.collect(upTo: .max)
         var request = HTTPRequest(
@@ -83,13 +103,14 @@ extension Request {
             headers: self.headers.map { HTTPHeader($0.name.canonicalName, $0.value) },
             body: Array(body.readableBytesView)
         )
-        for (name, value) in parameters {
+        request.client = context.client
+        for (name, value) in context.parameters {
             request.parameters[String(name)] = String(value)
         }
         for (name, value) in self.uri.queryParameters {
             request.query[String(name)] = String(value)
         }
-        let answer = await handler(request)
+        let answer = await hooks.middleware(request, handler)
         var response = Response(
             status: HTTPResponse.Status(code: answer.status),
             body: ResponseBody(byteBuffer: ByteBuffer(bytes: self.method == .head ? [] : answer.body))

@@ -12,7 +12,7 @@ package struct HTTPServerError: Error, Hashable, Sendable, CustomStringConvertib
     package let description: String
 }
 
-/// A plain HTTP server for a few machine clients, such as Prometheus, Alertmanager and webhook senders.
+/// An HTTP server for the console, the API, Prometheus, Alertmanager and webhook senders.
 ///
 /// It runs Hummingbird behind a `ConnectionGuard`. All sockets and handlers share one thread, so that a request wakes
 /// no other thread. Handlers must not block it.
@@ -56,11 +56,14 @@ package final class HTTPServer: Sendable {
     private static let rest = TimeAmount.milliseconds(500)
 
     /// Listens on an address of this machine, such as `127.0.0.1` or `::`.
+    ///
+    /// With `tls` it serves HTTPS, and asks for the current certificate for each connection.
     package static func start(
         address: String,
         port: Int,
         limits: HTTPLimits = HTTPLimits(),
         hooks: HTTPHooks = HTTPHooks(),
+        tls: (@Sendable () -> ServerTLS)? = nil,
         routes: [HTTPRoute] = [],
         fallback: @escaping Handler
     ) async throws(HTTPServerError) -> HTTPServer {
@@ -75,6 +78,7 @@ package final class HTTPServer: Sendable {
             childChannelSetup: GuardedChannel(
                 limits: limits,
                 hooks: hooks,
+                tls: tls,
                 connections: connections,
                 routes: RouteTable(routes, hooks: hooks, fallback: fallback),
                 logger: silence

@@ -15,10 +15,10 @@ package struct Authenticator: Sendable {
         self.control = control
     }
 
-    /// Returns the holder of the request's bearer token, or else of its session if `acceptsSession` is set.
+    /// Returns the holder of the request's bearer token, or else of its session if `acceptsSession` is set, or else of its client certificate.
     ///
     /// A browser sends its cookie with requests that other sites cause, so a route that changes something must not accept a session without
-    /// a further check.
+    /// a further check. It also sends its certificate, so such a route accepts one only without the `Origin` header that browsers add.
     package func principal(of request: HTTPRequest, acceptsSession: Bool) async throws(ControlFailure) -> Principal? {
         if let header = request.header("authorization") {
             let words = header.split(separator: " ")
@@ -27,9 +27,12 @@ package struct Authenticator: Sendable {
             }
             return try await self.control.principal(ofToken: Secret(String(words[1])))
         }
-        guard acceptsSession, let cookie = request.cookie(Self.sessionCookie) else {
+        if acceptsSession, let cookie = request.cookie(Self.sessionCookie) {
+            return try await self.control.principal(ofSession: Secret(cookie))
+        }
+        guard acceptsSession || !request.headers.contains(where: { $0.name == "origin" }) else {
             return nil
         }
-        return try await self.control.principal(ofSession: Secret(cookie))
+        return self.control.principal(ofCertificate: request.client.certificateNames)
     }
 }

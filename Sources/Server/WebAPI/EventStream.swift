@@ -3,7 +3,6 @@
 
 import ControlAPI
 import HTTPService
-import RunVocabulary
 
 /// Sends changes as server-sent events.
 enum EventStream {
@@ -12,16 +11,16 @@ enum EventStream {
     private static let heartbeat = Duration.seconds(5)
     /// The number of heartbeats after which the stream ends, so that the client reconnects and its credential is checked again.
     private static let heartbeats = 60
-    /// The number of unsent events after which a client is disconnected.
-    private static let backlog = 1_000
+    /// The number of unsent batches after which a client is disconnected.
+    private static let backlog = 40
 
-    static func answer(_ changes: AsyncStream<Change>) -> HTTPAnswer {
+    static func answer(_ changes: AsyncStream<[EncodedChange]>) -> HTTPAnswer {
         let (stream, continuation) = AsyncStream<String>.makeStream(bufferingPolicy: .bufferingOldest(self.backlog))
         continuation.yield("retry: 1000\n\n")
         let forward = Task {
-            for await change in changes {
-                let data = (try? JSONEncoding.encode(change))?.text ?? "{}"
-                guard case .enqueued = continuation.yield("event: \(change.kind)\ndata: \(data)\n\n") else {
+            for await batch in changes {
+                let text = batch.map { "event: \($0.kind)\ndata: \($0.json)\n\n" }.joined()
+                guard case .enqueued = continuation.yield(text) else {
                     break
                 }
             }

@@ -22,7 +22,7 @@ extension RemoteControl {
             status: status,
             refusal: status < 400 ? nil : reason ?? "status \(status)"
         )
-        access.path = request.path
+        (access.path, access.address) = (request.path, request.client.address)
         access.run = request.parameters["run"]
         await self.record(access)
     }

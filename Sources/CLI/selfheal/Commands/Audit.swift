@@ -4,6 +4,7 @@
 import ArgumentParser
 import AuditLog
 import Foundation
+import Glibc
 import RunStorage
 import RunVocabulary
 import SQLiteStorage
@@ -29,7 +30,7 @@ struct AuditCommand: ParsableCommand {
         func run() async throws {
             let configuration = try self.configuration.loadForStore()
             let result = try await AuditCommand.read(configuration) { exporter in
-                try await exporter.export { try FileHandle.standardOutput.write(contentsOf: $0) }
+                try await exporter.export { try AuditCommand.write($0) }
             }
             guard result.unreadable == 0 else {
                 Terminal.printMessage(
@@ -55,7 +56,7 @@ struct AuditCommand: ParsableCommand {
 
         func run() async throws {
             try await AuditCommand.read(try self.configuration.loadForStore()) { exporter in
-                try FileHandle.standardOutput.write(contentsOf: Array(try await exporter.proof(of: self.number).utf8))
+                try AuditCommand.write(Array(try await exporter.proof(of: self.number).utf8))
             }
         }
     }
@@ -174,6 +175,19 @@ struct AuditCommand: ParsableCommand {
                 }
                 try body(Array(data))
             }
+        }
+    }
+
+    private static func write(_ bytes: [UInt8]) throws(EngineError) {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { Glibc.write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+            guard count >= 0 || errno == EINTR else {
+                throw EngineError(
+                    "cannot write to standard output: \(String(cString: strerror(errno))); the output is incomplete, so fix that and run the command again"
+                )
+            }
+            rest = rest.dropFirst(max(count, 0))
         }
     }
 

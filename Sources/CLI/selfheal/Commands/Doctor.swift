@@ -19,6 +19,7 @@ import RunbookYAML
 import SQLiteStorage
 import SSHClient
 import SelfhealConfiguration
+import SelfhealDaemon
 import SelfhealEngine
 
 struct DoctorCommand: AsyncParsableCommand {
@@ -89,6 +90,7 @@ struct DoctorCommand: AsyncParsableCommand {
             Array(clusterIDs.dropFirst())
             + clusters.flatMap { CredentialCheck.findings(in: $0.inventory) }.filter { seen.insert($0).inserted }
             + WatchRules.findings(ofWatching: all, incomplete)
+        examination.prerequisites += ListenerTLS.findings(in: all)
         let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
         let limit = min(self.timeout.length, .seconds(15))
         for cluster in clusters {

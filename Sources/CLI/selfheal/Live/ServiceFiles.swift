@@ -48,7 +48,7 @@ final class ServiceFiles: Sendable {
             let loaded = try? self.configuration.loadFiles(leavingOutIncompleteChannels: true)
         {
             self.found.withLock { found in
-                found.configuration = loaded.sought
+                found.configuration = loaded.watchedFiles
                 found.runbooks = (loaded.configuration?.runbookPaths ?? []) + self.runbooks
             }
         }
@@ -87,7 +87,7 @@ final class ServiceFiles: Sendable {
     /// In both cases, the files that it names become the watched files.
     func loadConfiguration() throws -> SelfhealConfiguration {
         let loaded = try self.configuration.loadFiles()
-        self.found.withLock { $0.configuration = loaded.sought }
+        self.found.withLock { $0.configuration = loaded.watchedFiles }
         return try self.configuration.report(loaded).configuration
     }
 
@@ -196,6 +196,13 @@ final class ServiceFiles: Sendable {
         return objection
     }
 
+}
+
+extension LoadedConfiguration {
+    /// The files whose change causes a reload, which include the listener's certificates.
+    fileprivate var watchedFiles: [String] {
+        self.sought + (self.configuration?.http?.tls?.files ?? [])
+    }
 }
 
 extension SelfhealConfiguration {

@@ -24,16 +24,38 @@ struct ServerOption: ParsableArguments {
     @Option(help: ArgumentHelp("With --server, trust the certificate authorities in this file.", valueName: "file"))
     var caFile: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "With --server, present this client certificate. It can replace the token.",
+            valueName: "file"
+        )
+    )
+    var certFile: String?
+
+    @Option(help: ArgumentHelp("The private key for --cert-file, if that file does not contain it.", valueName: "file"))
+    var keyFile: String?
+
     /// Returns the client, or `nil` if the command is to use the local configuration.
     func client() throws -> RemoteClient? {
         guard let address = self.server ?? Environment["SELFHEAL_SERVER"].flatMap({ $0.isEmpty ? nil : $0 }) else {
-            guard self.tokenFile == nil, self.caFile == nil else {
-                throw ValidationError("--token-file and --ca-file need --server")
+            guard self.tokenFile == nil, self.caFile == nil, self.certFile == nil, self.keyFile == nil else {
+                throw ValidationError("--token-file, --ca-file, --cert-file and --key-file need --server")
             }
             return nil
         }
         guard WebURL(address)?.hasUserInfo == false else {
             throw ValidationError("--server needs an address such as https://selfheal.example.com")
+        }
+        guard self.certFile != nil || self.keyFile == nil else {
+            throw ValidationError("--key-file needs --cert-file")
+        }
+        guard self.certFile == nil || WebURL(address)?.isEncrypted == true else {
+            throw ValidationError("--cert-file needs a --server that begins with https://")
+        }
+        for case let file? in [self.certFile, self.keyFile] {
+            guard case .success = TextFile.read(file) else {
+                throw ValidationError("cannot read '\(file)'; check the path and its permissions")
+            }
         }
         var token = Environment["SELFHEAL_TOKEN"]
         if let file = self.tokenFile {
@@ -42,15 +64,17 @@ struct ServerOption: ParsableArguments {
             }
             token = String(decoding: bytes, as: UTF8.self)
         }
-        guard let word = token?.split(whereSeparator: \.isWhitespace).first else {
+        let word = token?.split(whereSeparator: \.isWhitespace).first
+        guard word != nil || self.certFile != nil else {
             throw ValidationError(
                 "set SELFHEAL_TOKEN or give --token-file; 'selfheal token create' on the daemon's machine makes a token"
             )
         }
         return RemoteClient(
             address: address.hasSuffix("/") ? String(address.dropLast()) : address,
-            token: Secret(String(word)),
-            authorities: self.caFile
+            token: word.map { Secret(String($0)) },
+            authorities: self.caFile,
+            identity: self.certFile.map { TLSConnection.Identity(certificate: $0, key: self.keyFile ?? $0) }
         )
     }
 }
@@ -61,11 +85,13 @@ struct RemoteClient {
     private static let responseLimit = 64 << 20
 
     let address: String
-    fileprivate let token: Secret<String>
+    fileprivate let token: Secret<String>?
     fileprivate let authorities: String?
+    private let identity: TLSConnection.Identity?
     private let transfer = CurlTransfer()
 
-    fileprivate init(address: String, token: Secret<String>, authorities: String?) {
+    fileprivate init(address: String, token: Secret<String>?, authorities: String?, identity: TLSConnection.Identity?) {
+        self.identity = identity
         self.address = address
         self.token = token
         self.authorities = authorities
@@ -91,23 +117,24 @@ struct RemoteClient {
         _ query: String,
         body: [UInt8]?
     ) async throws -> Result {
-        let request = HTTPRequest(
+        var request = HTTPRequest(
             method: method,
             url: "\(self.address)\(WebAPI.prefix)/\(path.map(Self.escaped).joined(separator: "/"))\(query)",
-            headers: [
-                HTTPHeader("Authorization", "Bearer \(self.token.reveal())"),
-                HTTPHeader("Content-Type", "application/json"),
-            ],
+            headers: [HTTPHeader("Content-Type", "application/json")],
             body: body,
             timeout: Self.timeout,
             responseLimit: Self.responseLimit,
             trustedAuthorities: self.authorities
         )
+        request.headers += self.token.map { [HTTPHeader("Authorization", "Bearer \($0.reveal())")] } ?? []
+        request.identity = self.identity
         let response: HTTPResponse
         do throws(TransferError) {
             response = try await self.transfer.perform(request)
         } catch {
-            let doubt = body == nil ? "" : "; check whether the request took effect before you repeat it"
+            let doubt =
+                body == nil || error.code == .tlsFailed
+                ? "" : "; check whether the request took effect before you repeat it"
             Terminal.printMessage("no answer from \(self.address): \(error.message)\(doubt)")
             throw ExitCode.weFailed
         }
@@ -121,7 +148,10 @@ struct RemoteClient {
             )
             throw ExitCode.weFailed
         }
-        let rejection = "the daemon does not accept this token; 'selfheal token create' on its machine makes a new one"
+        let rejection =
+            self.token == nil
+            ? "the certificate does not identify one person; a subject alternative name must match a 'certificate' under 'people:'"
+            : "the daemon does not accept this token; 'selfheal token create' on its machine makes a new one"
         Terminal.printMessage(problem.status == 401 ? rejection : problem.detail.printableLines)
         throw problem.status == 400
             ? ExitCode.askedWrongly : problem.status < 500 ? ExitCode.negativeResult : ExitCode.weFailed

@@ -79,6 +79,12 @@ extension KeyTable {
         [
             Key("name", .identifier, required: true, "The name in runbooks and the journal: person:ada."),
             Key("unix_user", .identifier, "The person's login on this machine, which is needed to vote."),
+            Key(
+                "certificate",
+                .text,
+                "An email address, DNS name or URI among the alternative names of their client certificate."
+            ),
+            Key("oidc_subject", .text, "The person's 'sub' claim at the issuer of 'security.oidc'."),
             Key("roles", .identifiers, "The roles by which runbooks ask the person: role:sre."),
         ]
     )

@@ -17,6 +17,7 @@ extension ConfigurationReader {
     func http(_ reader: inout MappingReader, _ stored: HTTPSettings) -> HTTPSettings? {
         let listen = reader.text("listen")
         let url = reader.text("url").flatMap(self.publicURL)
+        let tls = self.listenerTLS(&reader)
         let alertmanager = reader.take("alertmanager")
         let key = alertmanager.flatMap { self.key($0, "'alertmanager'") }
         let webhooks = (reader.named("webhooks", "a mapping of names to their keys") ?? []).compactMap { name, node in
@@ -37,7 +38,7 @@ extension ConfigurationReader {
         var settings = stored
         (settings.address, settings.port) = (address, port)
         (settings.alertmanager, settings.webhooks) = (key, webhooks)
-        settings.publicURL = url
+        (settings.publicURL, settings.tls) = (url, tls)
         return settings
     }
 

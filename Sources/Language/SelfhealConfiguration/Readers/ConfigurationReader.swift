@@ -57,7 +57,8 @@ struct ConfigurationReader {
         // An invalid channel still counts as defined, so that it is reported only once.
         let written = root["notifications"]?["channels"]?.mapping?.map(\.key.text) ?? []
         let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut).sorted()
-        let reachable = Reachable(people: site.people, channels: names)
+        reader.section("security") { security, _ in site.oidc = self.oidc(&security) }
+        let reachable = Reachable(people: site.possibleApprovers, channels: names)
         var load = LoadSections()
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
         reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
@@ -73,6 +74,7 @@ struct ConfigurationReader {
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site, channels: names)
         self.metrics(&reader, &site.http)
+        self.checkListenerSecurity(root, site)
         self.recovery(&reader, &site, &load)
         self.datacenters(&reader, &site)
         site.watch.load = self.loadRule(load, site.inventory.nodes.isEmpty ? all : site.inventory)
@@ -129,6 +131,7 @@ struct ConfigurationReader {
         root.section("security") { security, _ in
             self.skip(UnsupportedKeys.security, &security)
             site.permissions = self.permissions(&security)
+            site.network = self.network(&security)
             site.audit = self.audit(&security, channels: channels)
             security.section("ssl") { ssl, _ in
                 let reason = "to trust your own CA, set 'kafka: { tls: { ca_file: … } }'"
@@ -158,6 +161,7 @@ struct ConfigurationReader {
         let nodes = reader.elements("people", "a list of people") ?? []
         var names: [String: SourceSpan] = [:]
         var users: [String: SourceSpan] = [:]
+        var identities: [[String]: SourceSpan] = [:]
         return nodes.compactMap { node in
             guard var reader = MappingReader(node, what: "a person", keys: .person, sink: self.sink) else {
                 return nil
@@ -175,7 +179,10 @@ struct ConfigurationReader {
             if let user, let first = users.updateValue(user.span, forKey: user.value) {
                 self.sink.report(.sharedUnixUser(user.value, at: user.span, first: first))
             }
-            return name.map { Person(name: PersonName($0.value), unixUser: user?.value, roles: roles.map(\.value)) }
+            var person = Person(name: PersonName(name?.value ?? ""), unixUser: user?.value, roles: roles.map(\.value))
+            person.certificate = self.identity("certificate", reader, seen: &identities)
+            person.oidcSubject = self.identity("oidc_subject", reader, seen: &identities)
+            return name == nil ? nil : person
         }
     }
 

@@ -10,6 +10,8 @@ package struct AccessRecord: Sendable {
     /// The path that the caller requested, without its query.
     package var path: String?
     package var run: String?
+    /// The IP address of a remote caller.
+    package var address: String?
     /// The HTTP status, for a request over HTTP.
     package var status: Int?
     /// The reason for a refusal, or `nil` if the request succeeded.

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// A node and its health.
 package struct NodeStatus: Hashable, Sendable, Codable {
     package var name: String
@@ -50,6 +52,17 @@ package struct FreezeStatus: Hashable, Sendable, Codable {
         case by = "by"
         case reason = "reason"
         case since = "since"
+    }
+}
+
+/// A ``Change`` as JSON, which is encoded once for all clients.
+package struct EncodedChange: Sendable {
+    package let kind: String
+    package let json: String
+
+    package init(_ change: Change) {
+        self.kind = change.kind
+        self.json = (try? JSONEncoding.encode(change))?.text ?? "{}"
     }
 }
 

@@ -8,6 +8,7 @@ import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import Synchronization
 import WebAPI
 
 /// The daemon's HTTP listener.
@@ -22,16 +23,19 @@ extension Daemon {
         guard let httpRoutes, let settings = self.engine.configuration.http else {
             return nil
         }
+        let tls = try ListenerTLS.load(self.engine.configuration)
+        self.listenerTLS.current.withLock { $0 = tls }
         do {
-            let server = try await Self.listen(settings.address, settings.port, httpRoutes)
-            self.log(.info, "listening", "listening on \(settings.address), port \(server.port)")
+            let server = try await self.listen(settings.address, settings.port, httpRoutes)
+            let security = tls == nil ? "" : ", with TLS"
+            self.log(.info, "listening", "listening on \(settings.address), port \(server.port)\(security)")
             return Listener(httpRoutes: httpRoutes, address: settings.address, server: server)
         } catch {
             throw EngineError("the HTTP server cannot start: \(error)")
         }
     }
 
-    private static func listen(
+    private func listen(
         _ address: String,
         _ port: Int,
         _ httpRoutes: HTTPRoutes
@@ -40,11 +44,19 @@ extension Daemon {
         // Event streams stay open, and must not take the places of alerts and probes.
         limits.connections += Engine.eventStreamLimit
         hooks.format = { WebAPI.owns($0) ? WebAPI.problem(from: $1) : $1 }
+        hooks.middleware = { [network = NetworkGuard()] request, next in
+            await httpRoutes.answer(request, behind: network, by: next)
+        }
+        var tls: (@Sendable () -> ServerTLS)?
+        if let first = self.listenerTLS.current.withLock({ $0 }) {
+            tls = { [listenerTLS = self.listenerTLS] in listenerTLS.current.withLock { $0 } ?? first }
+        }
         return try await HTTPServer.start(
             address: address,
             port: port,
             limits: limits,
             hooks: hooks,
+            tls: tls,
             routes: httpRoutes.table
         ) {
             httpRoutes.notFound($0)
@@ -100,7 +112,7 @@ extension Daemon {
             }
             pause = min(pause * 2, Self.maxPause)
             do {
-                return try await Self.listen(listener.address, port, listener.httpRoutes)
+                return try await self.listen(listener.address, port, listener.httpRoutes)
             } catch {
                 self.log(.error, "listening_ended", "\(error); retrying in \(pause)")
                 if !hasNotified {

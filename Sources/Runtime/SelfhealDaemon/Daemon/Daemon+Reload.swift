@@ -1,12 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import HTTPService
 import Logging
 import Monitoring
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import Synchronization
 
 /// Applies a changed configuration.
 extension Daemon {
@@ -25,10 +27,15 @@ extension Daemon {
             guard old.http?.address == configuration.http?.address, old.http?.port == configuration.http?.port else {
                 throw EngineError("changing 'http: { listen: … }' needs a restart")
             }
+            guard (old.http?.tls == nil) == (configuration.http?.tls == nil) else {
+                throw EngineError("adding or removing 'http: { tls: … }' needs a restart")
+            }
             guard old.monitorScopes.map(old.label) == configuration.monitorScopes.map(configuration.label) else {
                 throw EngineError("adding, removing or renaming one of several clusters needs a restart")
             }
+            let tls = try ListenerTLS.load(configuration)
             try self.engine.reconfigure(configuration)
+            self.listenerTLS.current.withLock { $0 = tls }
         } catch {
             let reason = error.message
             Task { await self.keep(reason) }

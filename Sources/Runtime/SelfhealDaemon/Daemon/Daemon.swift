@@ -144,6 +144,7 @@ package struct Daemon: Sendable {
     let throttle = NoticeThrottle()
     let batcher = ProbeResultBatcher()
     let answers = SharedAnswers()
+    let listenerTLS = ListenerTLS()
     /// The manual runs that have not started yet.
     let manualRuns = ManualRunQueue()
 

@@ -6,6 +6,7 @@ import Monitoring
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import WebAPI
 
 /// Makes lost alerts visible in the log, the metrics and `watch.channels`.
 extension HTTPRoutes {
@@ -25,12 +26,35 @@ extension HTTPRoutes {
         return hooks
     }
 
+    /// Passes a request to its route, unless `security.network` refuses it.
+    func answer(_ request: HTTPRequest, behind network: NetworkGuard, by next: HTTPServer.Handler) async -> HTTPAnswer {
+        var request = request
+        let settings = self.engine.configuration.network
+        var answer: HTTPAnswer
+        if let refusal = network.screen(&request, by: settings) {
+            if request.isForAlerts {
+                _ = self.refused(request, refusal)
+            } else {
+                self.engine.countRefusal(of: "network rule", status: refusal.status, from: request.client.address)
+            }
+            answer = WebAPI.owns(request) ? WebAPI.problem(from: refusal) : refusal
+        } else {
+            answer = await next(request)
+        }
+        answer.headers += NetworkGuard.headers(for: request, by: settings)
+        return answer
+    }
+
     /// Logs and counts a refusal, and returns its answer.
     ///
     /// A GET of another route carries no alert and is left out. `request` is `nil` if its head was unreadable.
     func refused(_ request: HTTPRequest?, _ answer: HTTPAnswer, alerts count: Int = 1) -> HTTPAnswer {
-        let isForAlerts = request.map { $0.isForAlertmanager || $0.path.hasPrefix("/webhooks/") } ?? false
-        self.engine.countRefusal(of: isForAlerts ? "alert or webhook" : "other request", status: answer.status)
+        let isForAlerts = request?.isForAlerts ?? false
+        self.engine.countRefusal(
+            of: isForAlerts ? "alert or webhook" : "other request",
+            status: answer.status,
+            from: request?.client.address
+        )
         let isRead = ["GET", "HEAD"].contains(request?.method ?? "")
         guard isForAlerts || !isRead else {
             return answer
@@ -62,6 +86,10 @@ extension HTTPRoutes {
 }
 
 extension HTTPRequest {
+    fileprivate var isForAlerts: Bool {
+        self.isForAlertmanager || self.path.hasPrefix("/webhooks/")
+    }
+
     var isForAlertmanager: Bool {
         HTTPRoutes.alertPaths.contains("/" + self.path.split(separator: "/").joined(separator: "/"))
     }

@@ -58,7 +58,7 @@ struct HTTPRoutes: Sendable {
 
     func notFound(_ request: HTTPRequest) -> HTTPAnswer {
         guard !WebAPI.owns(request) else {
-            self.engine.countRefusal(of: "other request", status: 404)
+            self.engine.countRefusal(of: "other request", status: 404, from: request.client.address)
             return WebAPI.problem(from: HTTPAnswer(404, "not found; \(WebAPI.prefix)/openapi.json lists the routes"))
         }
         let routes =

@@ -24,6 +24,10 @@ struct Credential: Hashable, Sendable, Codable {
     let label: String
     let createdAt: Instant
     let expiresAt: Instant
+    /// The user of the identity provider who started this session.
+    var user: ProviderUser?
+    /// The name in the client certificate that started this session.
+    var certificate: String?
 
     /// The name of the credential in listings, which reveals nothing about the secret.
     var id: String {
@@ -48,5 +52,7 @@ struct Credential: Hashable, Sendable, Codable {
         case label = "label"
         case createdAt = "created_at"
         case expiresAt = "expires_at"
+        case user = "oidc"
+        case certificate = "certificate"
     }
 }

@@ -15,13 +15,17 @@ struct CredentialService: Sendable {
     private static let maxTokenLifetime = Milliseconds.minutes(366 * 24 * 60)
     /// The maximum number of valid credentials of each kind.
     private static let limit = 500
+    /// The maximum number of sessions of one person, so that one user cannot displace those of the others.
+    private static let ownSessionLimit = 20
     private static let labelLimit = 100
 
     private let stored: StoredList<Credential>
+    private let users: StoredList<ProviderUser>
     private let audit: AuditTrail
 
     init(audit: AuditTrail) {
         self.stored = StoredList(StateKeys.credentials, in: audit.store)
+        self.users = StoredList(StateKeys.providerUsers, in: audit.store)
         self.audit = audit
     }
 
@@ -42,6 +46,9 @@ struct CredentialService: Sendable {
                         "type": credential.kind.rawValue, "id": credential.id, "person": credential.person.text,
                         "label": credential.label.isEmpty ? nil : credential.label,
                         "expires_at": "\(credential.expiresAt.milliseconds)",
+                        "issuer": credential.user?.issuer, "subject": credential.user?.subject,
+                        "groups": credential.user?.groups.joined(separator: ", "),
+                        "certificate": credential.certificate,
                     ]
                 )
             }
@@ -164,7 +171,9 @@ struct CredentialService: Sendable {
         to holder: Holder,
         label: String = "",
         for lifetime: Milliseconds,
-        by actor: PersonName? = nil
+        by actor: PersonName? = nil,
+        user: ProviderUser? = nil,
+        certificate: String? = nil
     ) async throws -> (secret: Secret<String>, credential: Credential) {
         let (secret, now) = (Credential.newSecret(), self.now)
         let credential = Credential(
@@ -174,10 +183,16 @@ struct CredentialService: Sendable {
             isListed: holder.isListed,
             label: label,
             createdAt: now,
-            expiresAt: now + lifetime
+            expiresAt: now + lifetime,
+            user: user,
+            certificate: certificate
         )
         try await self.change(by: actor) { all in
             all.removeAll { $0.expiresAt <= now }
+            let own = all.indices.filter { all[$0].kind == .session && all[$0].person == holder.name }
+            if kind == .session, own.count >= Self.ownSessionLimit {
+                all.remove(at: own[0])
+            }
             if all.count(where: { $0.kind == kind }) >= Self.limit,
                 let oldest = all.firstIndex(where: { $0.kind == kind })
             {
@@ -212,6 +227,17 @@ struct CredentialService: Sendable {
             return nil
         }
         let authentication: Principal.Authentication = kind == .token ? .token(id: found.id) : .session(id: found.id)
+        if let user = found.user {
+            guard let person = configuration.person(of: user) else {
+                return found.isListed ? nil : configuration.principal(unlisted: user, by: authentication)
+            }
+            return try await self.addingGroups(to: configuration).principal(remote: person.name, by: authentication)
+        }
+        if let name = found.certificate,
+            !configuration.people.contains(where: { $0.name == found.person && $0.certificate == name })
+        {
+            return nil
+        }
         return found.isListed
             ? configuration.principal(remote: found.person, by: authentication)
             : .reader(found.person, by: authentication)
@@ -224,6 +250,49 @@ struct CredentialService: Sendable {
         }
         let secret = try await self.issue(.session, to: (link.person, link.isListed), for: Self.sessionLifetime).secret
         return Session(secret: secret, lifetime: Self.sessionLifetime)
+    }
+
+    func startSession(of person: PersonName, certificate: String) async throws -> Session {
+        let issued = try await self.issue(
+            .session,
+            to: (person, true),
+            for: Self.sessionLifetime,
+            certificate: certificate
+        )
+        return Session(secret: issued.secret, lifetime: Self.sessionLifetime)
+    }
+
+    /// Signs in a user whom the identity provider has verified, and replaces the groups of their earlier sign-ins.
+    func startSession(of user: ProviderUser, in configuration: SelfhealConfiguration) async throws -> Session {
+        let person = configuration.person(of: user)
+        try await self.users.change { users in
+            users.removeAll { $0.subject == user.subject || configuration.person(of: $0) == nil }
+            users += person == nil ? [] : [user]
+        }
+        try await self.change(by: nil) { all in
+            all.removeAll { !$0.isListed && $0.user?.subject == user.subject && $0.user != user }
+        }
+        guard let lifetime = configuration.oidc?.sessionLifetime, person != nil || !user.groups.isEmpty else {
+            let caller = Principal.reader(user.unlistedName, by: .session(id: "none"))
+            let reason = "the user with the subject '\(user.subject.printable)' has no access"
+            await self.audit.record(AccessRecord(principal: caller, operation: "single sign-on", refusal: reason))
+            throw ControlFailure(
+                .forbidden,
+                reason,
+                help:
+                    "add it as 'oidc_subject' under 'people:', or map one of the user's groups under 'security.oidc.groups'"
+            )
+        }
+        let holder = (person?.name ?? user.unlistedName, person != nil)
+        return Session(
+            secret: try await self.issue(.session, to: holder, for: lifetime, user: user).secret,
+            lifetime: lifetime
+        )
+    }
+
+    /// Returns the configuration in which people also have the roles of the groups of their latest sign-in.
+    func addingGroups(to configuration: SelfhealConfiguration) async throws -> SelfhealConfiguration {
+        configuration.oidc == nil ? configuration : configuration.addingRoles(of: try await self.users.elements())
     }
 
     @discardableResult

@@ -43,7 +43,7 @@ extension SelfhealConfiguration {
     }
 
     /// Returns `nil` without `security.rbac`.
-    private func permissions(of roles: [String]) -> [Permission]? {
+    func permissions(of roles: [String]) -> [Permission]? {
         self.permissions.map { granted in roles.flatMap { granted[$0] ?? [] } }
     }
 
@@ -72,7 +72,9 @@ extension Principal {
         guard !self.isListed else {
             return
         }
-        let entry = "- { name: …, unix_user: \(self.name) }"
+        let subject = self.name.text.trimmingPrefix("oidc:")
+        let account = subject == self.name.text ? "unix_user: \(self.name)" : "oidc_subject: \"\(subject)\""
+        let entry = "- { name: …, \(account) }"
         throw ControlFailure(
             .forbidden,
             "the user '\(self.name)' is not listed in the configuration; add '\(entry)' under 'people:'"

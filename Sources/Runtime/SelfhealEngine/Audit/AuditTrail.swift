@@ -24,13 +24,59 @@ package final class AuditTrail: Sendable {
         }
     }
 
-    /// The number of operations that one summary of unauthenticated requests lists; the rest are counted as `other`.
-    private static let summaryLimit = 10
+    /// Counts of a few names, with the rest counted as `other`.
+    private struct Tally {
+        private static let nameLimit = 10
+
+        private(set) var counts: [String: Int] = [:]
+
+        mutating func add(_ name: String) {
+            let isListed = self.counts[name] != nil || self.counts.count < Self.nameLimit
+            self.counts[isListed ? name : "other", default: 0] += 1
+        }
+
+        var text: String? {
+            let list = self.counts.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }
+            return list.isEmpty ? nil : list.joined(separator: "; ")
+        }
+    }
+
+    /// Requests that are recorded together.
+    private struct Summary {
+        private var requests = Tally()
+        private var addresses = Tally()
+
+        var isEmpty: Bool { self.requests.counts.isEmpty }
+
+        mutating func add(_ access: AccessRecord) {
+            self.requests.add("\(access.operation) \(access.status.map { "\($0)" } ?? "refused")")
+            if let address = access.address, !address.isEmpty {
+                self.addresses.add(address)
+            }
+        }
+
+        func event(_ kind: AuditEvent.Kind, at now: Instant, by actor: String) -> AuditEvent? {
+            let count = "\(self.requests.counts.values.reduce(0, +))"
+            return self.requests.text.map {
+                AuditEvent(
+                    kind,
+                    at: now,
+                    by: actor,
+                    ["count": count, "requests": $0, "addresses": self.addresses.text]
+                )
+            }
+        }
+    }
+
+    /// The number of one remote person's refusals between two summaries that get their own record.
+    private static let refusalLimit = 30
 
     let store: any Store
     private let current: Mutex<Policy>
-    /// The unauthenticated requests since the last summary, by status and operation.
-    private let anonymous = Mutex<[String: Int]>([:])
+    /// The unauthenticated requests since the last summary.
+    private let anonymous = Mutex(Summary())
+    /// The refusals of each remote person since the last summary, with those beyond the limit.
+    private let refusals = Mutex<[PersonName: (count: Int, excess: Summary)]>([:])
 
     package init(store: any Store, configuration: SelfhealConfiguration) throws {
         self.store = store
@@ -69,7 +115,7 @@ package final class AuditTrail: Sendable {
         guard let principal = access.principal, let credential = principal.credential else {
             return self.count(anonymous: access)
         }
-        guard self.wants(access) else {
+        guard self.wants(access), !self.summarizes(access, of: principal) else {
             return
         }
         await self.record(
@@ -79,11 +125,27 @@ package final class AuditTrail: Sendable {
                 by: principal.name.text,
                 run: access.run.map { String($0.prefix(JournalLimits.identifierBytes)) },
                 [
-                    "operation": access.operation, "path": access.path, "via": credential,
+                    "operation": access.operation, "path": access.path, "via": credential, "address": access.address,
                     "status": access.status.map { "\($0)" }, "reason": access.refusal,
                 ]
             )
         )
+    }
+
+    /// Counts a remote person's refusal, and returns whether it is left to the next summary.
+    private func summarizes(_ access: AccessRecord, of principal: Principal) -> Bool {
+        guard access.refusal != nil, principal.isRemote else {
+            return false
+        }
+        return self.refusals.withLock { refusals in
+            var own = refusals[principal.name] ?? (0, Summary())
+            own.count += 1
+            if own.count > Self.refusalLimit {
+                own.excess.add(access)
+            }
+            refusals[principal.name] = own
+            return own.count > Self.refusalLimit
+        }
     }
 
     /// Performs a request from this machine, and records whether it was refused.
@@ -110,31 +172,27 @@ package final class AuditTrail: Sendable {
         guard self.wants(access) else {
             return
         }
-        let key = "\(access.operation) \(access.status.map { "\($0)" } ?? "refused")"
-        self.anonymous.withLock { counts in
-            let isListed = counts[key] != nil || counts.count < Self.summaryLimit
-            counts[isListed ? key : "other", default: 0] += 1
-        }
+        self.anonymous.withLock { $0.add(access) }
     }
 
     var hasAnonymousAccesses: Bool {
-        self.anonymous.withLock { !$0.isEmpty }
+        !self.anonymous.withLock(\.isEmpty) || self.refusals.withLock { $0.values.contains { !$0.excess.isEmpty } }
     }
 
-    /// Stores the counts of unauthenticated requests as one record, if there are any.
+    /// Stores one record for the unauthenticated requests, and one for each person with too many refusals.
     func summarizeAnonymousAccesses() async {
-        let counts = self.anonymous.withLock { counts in
-            defer { counts = [:] }
-            return counts
+        let now = self.now
+        let anonymous = self.anonymous.withLock { summary in
+            defer { summary = Summary() }
+            return summary.event(.accessAnonymous, at: now, by: "anonymous")
         }
-        guard !counts.isEmpty else {
-            return
+        let refused = self.refusals.withLock { refusals in
+            defer { refusals = [:] }
+            return refusals.map { $1.excess.event(.accessRefused, at: now, by: $0.text) }
         }
-        let list = counts.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: "; ")
-        let total = counts.values.reduce(0, +)
-        await self.record(
-            AuditEvent(.accessAnonymous, at: self.now, by: "anonymous", ["count": "\(total)", "requests": list])
-        )
+        for case let event? in [anonymous] + refused {
+            await self.record(event)
+        }
     }
 
     private func wants(_ access: AccessRecord) -> Bool {
@@ -150,6 +208,7 @@ extension Principal {
         case .unixUser(let name): "unix user \(name)"
         case .token(let id): "token \(id)"
         case .session(let id): "session \(id)"
+        case .certificate(let name): "certificate \(name)"
         case .anonymous: nil
         }
     }

@@ -23,10 +23,10 @@ extension Engine {
     }
 
     /// Counts a refusal of an unauthenticated caller; `operation` must contain no text that the caller chose.
-    package func countRefusal(of operation: String, status: Int?) {
-        self.auditTrail.count(
-            anonymous: AccessRecord(principal: nil, operation: operation, status: status, refusal: "")
-        )
+    package func countRefusal(of operation: String, status: Int?, from address: String?) {
+        var access = AccessRecord(principal: nil, operation: operation, status: status, refusal: "")
+        access.address = address
+        self.auditTrail.count(anonymous: access)
     }
 
     package func summarizeAnonymousAccesses() async {
@@ -55,10 +55,15 @@ extension Engine {
             at: self.clock.now,
             [
                 "people": JSON.object(people).text, "permissions": permissions.map { JSON.object($0).text },
-                "audit": audit.text,
+                "audit": audit.text, "oidc": new.oidc.map(Self.description),
             ]
         )
         try? await self.store.appendAudit([event.row(encryptedBy: policy.cipher ?? self.formerCipher(old))], with: nil)
+    }
+
+    private static func description(of oidc: OIDCSettings) -> String {
+        let groups = oidc.groupRoles.sorted { $0.key < $1.key }.map { JSONMember($0, .array($1.map { .string($0) })) }
+        return (["issuer": .string(oidc.issuer), "groups": .object(groups)] as JSON).text
     }
 
     /// Returns the cipher of a configuration that encrypted its records.

@@ -38,7 +38,7 @@ extension Engine: ControlAPI {
 
     private func apply(_ request: OperatorRequest, as principal: Principal, to run: RunID) async throws -> ControlResult
     {
-        let operators = OperatorService(configuration: self.configuration)
+        let operators = OperatorService(configuration: try await self.configurationWithGroups())
         do {
             return try await operators.perform(request, as: principal, on: self.reach(run))
         } catch let error as StoreError where error.isSequenceConflict {

@@ -106,7 +106,7 @@ extension Engine {
         let fit = Preflight(
             PlanPreview(of: binding),
             of: binding,
-            people: configuration.people,
+            people: configuration.possibleApprovers,
             channels: configuration.channels.map(\.name)
         )
         let mismatches = fit.mismatches.filter { !$0.isWarning }

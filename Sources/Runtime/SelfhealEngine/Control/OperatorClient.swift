@@ -185,8 +185,10 @@ package struct OperatorClient: Sendable {
         do {
             let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
             let run = RunID(try await store.findRun(request.run).id)
-            let operatorService = OperatorService(configuration: self.configuration)
             let audit = try AuditTrail(store: store, configuration: self.configuration)
+            let operatorService = OperatorService(
+                configuration: try await CredentialService(audit: audit).addingGroups(to: self.configuration)
+            )
             let principal = self.configuration.localPrincipal
             var answer = try await OperatorAnswer {
                 try await audit.recording(request, by: principal) {

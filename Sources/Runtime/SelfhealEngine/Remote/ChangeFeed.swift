@@ -15,13 +15,16 @@ actor ChangeFeed {
         var freezes: Freezes
     }
 
-    /// The number of unread changes after which a client is disconnected.
-    private static let backlog = 1_000
+    /// The number of unread batches after which a client is disconnected.
+    private static let backlog = 40
     private static let interval = Duration.milliseconds(250)
+    /// Clients are served in groups with a pause between them, so that an alert never waits behind the writes to all of them.
+    private static let groupSize = 4
+    private static let groupPause = Duration.milliseconds(2)
 
     private struct Client {
         let principal: Principal
-        let stream: AsyncStream<Change>.Continuation
+        let stream: AsyncStream<[EncodedChange]>.Continuation
     }
 
     private var clients: [Int: Client] = [:]
@@ -32,7 +35,7 @@ actor ChangeFeed {
     func subscribe(
         _ principal: Principal,
         read: @escaping @Sendable (_ following: [String]) async throws -> Snapshot
-    ) async throws -> AsyncStream<Change> {
+    ) async throws -> AsyncStream<[EncodedChange]> {
         let first = self.isPolling ? nil : try await read([])
         guard self.clients.count < Engine.eventStreamLimit else {
             throw ControlFailure(
@@ -40,7 +43,9 @@ actor ChangeFeed {
                 "\(Engine.eventStreamLimit) event streams are open, which is the limit; try again later"
             )
         }
-        let (stream, continuation) = AsyncStream<Change>.makeStream(bufferingPolicy: .bufferingOldest(Self.backlog))
+        let (stream, continuation) = AsyncStream<[EncodedChange]>.makeStream(
+            bufferingPolicy: .bufferingOldest(Self.backlog)
+        )
         let number = self.nextClient
         self.nextClient += 1
         self.clients[number] = Client(principal: principal, stream: continuation)
@@ -65,15 +70,16 @@ actor ChangeFeed {
                 break
             }
             let known = Set(old.runs)
-            for run in new.runs where !known.contains(run) {
-                self.send(Change(kind: "run", run: run), about: run.runbook)
+            var changes: [(change: EncodedChange, resource: String?)] = new.runs.filter { !known.contains($0) }.map {
+                (EncodedChange(Change(kind: "run", run: $0)), $0.runbook)
             }
             if new.health != old.health {
-                self.send(Change(kind: "nodes"), about: Engine.nodesResource)
+                changes.append((EncodedChange(Change(kind: "nodes")), Engine.nodesResource))
             }
             if new.freezes != old.freezes {
-                self.send(Change(kind: "freezes"), about: nil)
+                changes.append((EncodedChange(Change(kind: "freezes")), nil))
             }
+            await self.send(changes)
             old = new
         }
         for client in self.clients.values {
@@ -82,10 +88,14 @@ actor ChangeFeed {
         self.isPolling = false
     }
 
-    private func send(_ change: Change, about resource: String?) {
-        for client in self.clients.values where client.principal.may(.read, on: resource) {
-            if case .dropped = client.stream.yield(change) {
+    private func send(_ changes: [(change: EncodedChange, resource: String?)]) async {
+        for (index, client) in self.clients.values.enumerated() where !changes.isEmpty {
+            let batch = changes.filter { client.principal.may(.read, on: $0.resource) }.map(\.change)
+            if !batch.isEmpty, case .dropped = client.stream.yield(batch) {
                 client.stream.finish()
+            }
+            if (index + 1).isMultiple(of: Self.groupSize) {
+                try? await Task.sleep(for: Self.groupPause, clock: .continuous)
             }
         }
     }

@@ -60,7 +60,7 @@ extension Engine: RemoteControl {
         }
     }
 
-    package func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<Change> {
+    package func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<[EncodedChange]> {
         try principal.require(.read, on: nil)
         return try await ControlFailure.describing {
             try await self.changeFeed.subscribe(principal) { try await self.snapshot(following: $0) }

@@ -4,7 +4,6 @@
 package import ControlAPI
 import RunCore
 import RunPlan
-import RunReports
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
@@ -47,13 +46,10 @@ extension Engine {
         return try await ControlFailure.describing {
             let summary = try await self.store.findRun(id)
             try principal.require(.read, on: summary.runbook)
-            let run = RunID(summary.id)
-            let view = RunView(
-                RunReport(binding: try await self.store.binding(of: run), events: try await self.store.events(of: run))
-            )
+            let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
             var detail = view.detail(of: try await self.entry(of: summary), from: line)
             detail.cause = try await self.store.value(for: StateKeys.cause(ofRun: summary.id))
-            detail.gates = view.gates(for: principal, in: self.configuration)
+            detail.gates = view.gates(for: principal, in: try await self.configurationWithGroups())
             return detail
         }
     }

@@ -9,25 +9,80 @@ import RunVocabulary
 import SelfhealConfiguration
 
 /// Describes a replayed run to a remote caller.
-struct RunView {
+struct RunView: Sendable {
     /// The maximum number of timeline lines and of commands in one answer.
     private static let lineLimit = 500
     private static let commandLimit = 1_000
     /// The number of characters at the end of each output stream that are shown.
     private static let outputLimit = 2_000
 
-    private let report: RunReport
+    private(set) var machine: RunMachine
+    /// The number of journal records that have been applied.
+    private(set) var eventCount = 0
+    /// The point at which the journal contradicts the plan, if it does.
+    private(set) var problem: String?
+    private var timeline: Timeline
+    private var lines: [Timeline.Line] = []
+    private var steps: [String: String] = [:]
+    private var reason: String?
+    /// The actions that have not begun, and the newest ones that have.
+    private var actions: [EffectID: Action] = [:]
+    private var begun: [EffectID] = []
+    private var reports: [EffectID: CommandReport] = [:]
 
-    init(_ report: RunReport) {
-        self.report = report
+    init(of binding: RunBinding, events: [RunEvent]) {
+        self.machine = RunMachine(binding: binding)
+        self.timeline = Timeline(of: binding.run, width: StepOutline.width)
+        self.timeline.showsOutput = true
+        let mismatch = VoteMismatch.first(in: events, of: binding)
+        self.append(events.prefix(mismatch.map { $0.record - 1 } ?? events.count))
+        self.problem = self.problem ?? mismatch.map { "record \($0.record): \($0.message)" }
     }
 
-    private var machine: RunMachine { self.report.machine }
+    /// Applies the next events of the journal, without checking its votes.
+    mutating func append(_ events: ArraySlice<RunEvent>) {
+        for event in events where self.problem == nil {
+            do {
+                self.note(event, causing: try self.machine.handle(event))
+                self.eventCount += 1
+            } catch {
+                self.problem = "record \(self.eventCount + 1): \(error.message)"
+            }
+        }
+    }
+
+    private mutating func note(_ event: RunEvent, causing effects: [RunEffect]) {
+        self.lines += self.timeline.lines(for: event)
+        switch event {
+        case .began(let id, _):
+            self.begun.append(id)
+            if let old = self.begun.dropLast(Self.commandLimit).last {
+                (self.actions[old], self.reports[old]) = (nil, nil)
+            }
+        case .ended(let id, var report, _):
+            report.standardOutput = String(report.standardOutput.suffix(Self.outputLimit))
+            report.standardError = String(report.standardError.suffix(Self.outputLimit))
+            self.reports[id] = report
+        default: break
+        }
+        for effect in effects {
+            self.lines += self.timeline.lines(for: effect, at: event.moment)
+            switch effect {
+            case .act(let action): self.actions[action.effect] = action
+            case .note(.entered(let step, _, _)): self.steps[step.stepName.text] = "running"
+            case .note(.left(let step, let outcome, _)): self.steps[step.stepName.text] = outcome.rawValue
+            case .finish(_, let reason): self.reason = reason.isEmpty ? nil : reason
+            default: break
+            }
+        }
+    }
 
     func detail(of entry: RunEntry, from line: Int?) -> RunDetail {
-        let lines = self.report.timeline(width: StepOutline.width)
+        let lines = self.lines
         let first = min(max(line ?? lines.count - Self.lineLimit, 0), lines.count)
-        let (commands, omitted) = self.commands
+        let commands = self.begun.suffix(Self.commandLimit).compactMap { id in
+            self.actions[id].map { Self.command($0, self.reports[id]) }
+        }
         let doubts = self.machine.outcome == nil ? self.machine.doubts : self.machine.leftInDoubt
         var entry = entry
         // The journal is read after the listing, and may be ahead of it.
@@ -35,11 +90,11 @@ struct RunView {
         var detail = RunDetail(
             summary: entry,
             parameters: Dictionary(self.machine.binding.shownParameters.map { ($0.name, $0.text) }) { $1 },
-            steps: [:],
+            steps: self.steps,
             gates: [],
             doubts: doubts.map { DoubtDetail(step: $0.step.text, target: $0.target?.text, reason: $0.reason) },
             commands: commands,
-            omittedCommands: omitted,
+            omittedCommands: self.begun.count - commands.count,
             timeline: lines.indices.dropFirst(first).prefix(Self.lineLimit).map {
                 TimelineLine(
                     number: $0,
@@ -49,36 +104,10 @@ struct RunView {
                 )
             },
             timelineLength: lines.count,
-            problem: self.report.problem
+            problem: self.problem
         )
-        for effect in self.report.chapters.lazy.flatMap(\.effects) {
-            switch effect {
-            case .note(.entered(let step, _, _)): detail.steps[step.stepName.text] = "running"
-            case .note(.left(let step, let outcome, _)): detail.steps[step.stepName.text] = outcome.rawValue
-            case .finish(_, let reason): detail.reason = reason.isEmpty ? nil : reason
-            default: break
-            }
-        }
+        detail.reason = self.reason
         return detail
-    }
-
-    private var commands: (shown: [CommandDetail], omitted: Int) {
-        var actions: [EffectID: Action] = [:]
-        var begun: [EffectID] = []
-        var reports: [EffectID: CommandReport] = [:]
-        for chapter in self.report.chapters {
-            switch chapter.event {
-            case .began(let id, _): begun.append(id)
-            case .ended(let id, let report, _): reports[id] = report
-            default: break
-            }
-            for case .act(let action) in chapter.effects {
-                actions[action.effect] = action
-            }
-        }
-        let shown = begun.suffix(Self.commandLimit).compactMap { id in actions[id].map { Self.command($0, reports[id]) }
-        }
-        return (shown, begun.count - shown.count)
     }
 
     private static func command(_ action: Action, _ report: CommandReport?) -> CommandDetail {
@@ -96,8 +125,8 @@ struct RunView {
             command: action.command.line(with: action.setting),
             state: state,
             result: report.map(action.text),
-            stdout: String(report?.standardOutput.suffix(self.outputLimit) ?? ""),
-            stderr: String(report?.standardError.suffix(self.outputLimit) ?? "")
+            stdout: report?.standardOutput ?? "",
+            stderr: report?.standardError ?? ""
         )
     }
 

@@ -18,6 +18,8 @@ enum StateKeys {
     static let receiptFamily = StateKey(text: "receipts family")
 
     static let credentials = StateKey<[Credential]>(json: "credentials")
+    /// The latest sign-in of each listed person at the identity provider.
+    static let providerUsers = StateKey<[ProviderUser]>(json: "oidc users")
     static let idempotencyKeys = StateKey<[KeyedStart]>(json: "idempotency keys")
 
     /// The audit log's Merkle tree at the last checkpoint.

@@ -127,15 +127,15 @@ extension RunUpdate {
 }
 
 extension Store {
-    /// The events of a run, from the first.
+    /// The events of a run, without the first `skipped`.
     ///
     /// - Throws: `StoreError`, or `ReplayError` naming the record that cannot be read.
-    package func events(of run: RunID) async throws -> [RunEvent] {
+    package func events(of run: RunID, after skipped: Int = 0) async throws -> [RunEvent] {
         var events: [RunEvent] = []
         while true {
             let records = try await self.records(
                 of: run.text,
-                from: Int64(events.count) + 1,
+                from: Int64(skipped + events.count) + 1,
                 limit: JournalLimits.recordsPerRead
             )
             guard !records.isEmpty else {
