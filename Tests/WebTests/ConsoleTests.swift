@@ -191,6 +191,39 @@ import Testing
         #expect(html.contains(">violated</span><span>every path ends within"))
     }
 
+    @Test func `the default simulation of a shipped runbook has a failure to repair, and says which`() async throws {
+        let site = try Site()
+        let nodes = (1...3).map {
+            "{ name: zk\($0), host: 127.0.1.\($0), roles: [zookeeper] }, { name: web\($0), host: 127.0.2.\($0), roles: [web] }, "
+                + "{ name: k\($0), host: 127.0.3.\($0), roles: [kafka_broker] }"
+        }
+        let text = """
+            cluster: { name: shop, nodes: [\(nodes.joined(separator: ", "))] }
+            http: { listen: "127.0.0.1:\(site.port)" }
+            watch: { manual: ["builtin:restart_http_service", "builtin:zookeeper_quorum_loss"] }
+            \(Site.people)
+            """
+        _ = try Selfheal.write(text, "selfheal.yaml", in: site.project.directory)
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let token = try await site.token(for: "lin")
+        let cases: [(String, JSON, String)] = [
+            ("restart_http_service", ["node": "web2"], "kills web2 "),
+            ("zookeeper_quorum_loss", [:], "kills zk1, zk2 "),
+        ]
+        for (runbook, parameters, note) in cases {
+            let summary = try await site.call(
+                "/runbooks/\(runbook)/simulate",
+                ["runs": 1, "parameters": parameters],
+                as: token
+            ).json
+            #expect(
+                summary["paths"]?[0]?["ending"] == "succeeded" && summary["assumptions"]?.text.contains(note) == true,
+                "\(summary)"
+            )
+        }
+    }
+
     @Test func `a simulation reports its distribution, and refuses what it cannot simulate`() async throws {
         let site = try Site()
         let daemon = try await site.serve()

@@ -43,13 +43,28 @@ actor BackgroundSimulator {
         self.isBusy = true
         defer { self.isBusy = false }
         return try await IdleThread.run(name: "simulator") {
-            Self.summary(
-                of: input.plan,
-                in: options.scenario ?? DefaultScenario(input, down: down).text,
-                given: options.parameters ?? [:],
-                runs: runs
-            )
+            let given = options.parameters ?? [:]
+            if let text = options.scenario {
+                return Self.summary(of: input.plan, in: text, given: given, runs: runs)
+            }
+            let scenario = DefaultScenario(input)
+            let present = scenario.names.filter(down.contains)
+            let killed = present.isEmpty ? Self.failure(for: input.plan, in: scenario, given: given) : present
+            return Self.summary(of: input.plan, in: scenario.text(killing: killed), given: given, runs: runs).map {
+                summary in
+                var summary = summary
+                summary.assumptions += DefaultScenario.assumptions(killing: killed, areDown: !present.isEmpty)
+                return summary
+            }
         }.get()
+    }
+
+    /// Returns the first failure in which the runbook finds something to do, whatever its outcome.
+    private static func failure(for plan: Plan, in scenario: DefaultScenario, given: [String: String]) -> [String] {
+        scenario.failures.first { nodes in
+            let trial = try? self.summary(of: plan, in: scenario.text(killing: nodes), given: given, runs: 1).get()
+            return trial?.paths.first?.ending != RunOutcome.notNeeded.rawValue
+        } ?? []
     }
 
     private static func summary(
