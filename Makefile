@@ -13,6 +13,7 @@
 # make bench           measures the engine against minimal baselines
 # make bench-watch     measures probing 1,000 to 10,000 nodes against an epoll loop, and the idle daemon with 1,000 nodes
 # make bench-trigger   measures the latency from an alert to its command against a server in C
+# make bench-web       measures the console and the API with 1,000 nodes and 100,000 runs, and a heal beside 200 event streams
 # make bench-fleet     measures commands over SSH on 20, 200 and 1,000 hosts against other clients; PEERS=DIR has their programs
 # make bench-prover    measures `selfheal verify` against spin and C, the proofs of the shipped runbooks, and the simulator's speed
 # make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
@@ -20,7 +21,7 @@
 #                      It also runs the verifier's tests with full-size clusters and all mutants
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover check build release install package test-package bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover check build release install package test-package bench bench-watch bench-trigger bench-web bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
 CASE ?= quorum
@@ -83,6 +84,10 @@ bench-watch: packages-build
 
 bench-trigger: packages-build
 	scripts/bench-trigger
+
+bench-web: packages-test
+	$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product selfheal
+	scripts/bench-web .build-release/release/selfheal
 
 bench-fleet: packages-test
 	for product in EngineBenchmark FleetFloor; do \

@@ -134,10 +134,17 @@ extension SQLiteStore {
             sql += " AND runbook IN (\(databaseQuestionMarks(count: runbooks.count)))"
             arguments += StatementArguments(runbooks)
         }
-        if state == RunFilter.unfinishedState {
-            sql += " AND outcome IS NULL"
-        } else if let state {
-            sql += " AND ? IN (state, outcome)"
+        // Each condition names the terms of a partial index, so that a rare state needs no scan.
+        switch state {
+        case nil: break
+        case RunFilter.unfinishedState: sql += " AND outcome IS NULL"
+        case "ended": sql += " AND state = 'ended'"
+        case "ended_in_doubt": sql += " AND state = 'ended_in_doubt'"
+        case "running", "waiting_for_lock", "waiting_for_approval", "in_doubt", "stopped":
+            sql += " AND outcome IS NULL AND state = ?"
+            arguments += [state]
+        default:
+            sql += " AND outcome = ?"
             arguments += [state]
         }
         return (sql + " ORDER BY number DESC LIMIT ?", arguments + [max(0, min(limit, JournalLimits.runsPerListing))])

@@ -110,16 +110,27 @@ enum StoreSchema {
     static let oldestReadable = 3
     static let firstWithAudit = 4
 
+    /// The indexes for filtered pages of runs.
+    ///
+    /// They change no result, so they need no schema version. A run adds to them only when it is created and when it ends.
+    private static let listingIndexes = """
+        CREATE INDEX IF NOT EXISTS run_runbook ON run (runbook);
+        CREATE INDEX IF NOT EXISTS run_outcome ON run (outcome) WHERE outcome IS NOT NULL;
+        CREATE INDEX IF NOT EXISTS run_ended_in_doubt ON run (number) WHERE state = 'ended_in_doubt';
+        """
+
     /// Brings an empty or older database to the version this engine knows, in one transaction.
     static func migrate(_ database: Database, path: String) throws {
         try database.inTransaction(.immediate) {
             let found = try self.inspect(database, path: path)
             guard found < self.version else {
+                try database.execute(sql: self.listingIndexes)
                 return .commit
             }
             for step in self.steps[found...] {
                 try database.execute(sql: step)
             }
+            try database.execute(sql: self.listingIndexes)
             try database.execute(sql: "PRAGMA application_id = \(self.applicationID)")
             try database.execute(sql: "PRAGMA user_version = \(self.version)")
             return .commit
