@@ -32,8 +32,9 @@ import Testing
                 with: transfer
             )
             #expect(report.isDelivered && report.attempts == 3)
-            let refused = "nobody@example.org (550 5.1.1 no such mailbox), full@example.org (450 4.2.0 try again later)"
-            #expect(report.remark == "partly delivered: the server refused \(refused)")
+            let remark = try #require(report.remark)
+            #expect(remark.contains("nobody@example.org (550 5.1.1 no such mailbox)"))
+            #expect(remark.contains("full@example.org") && !remark.contains("grey"))
         }
         #expect(try [sink.next().to, sink.next().to] == [["ada@example.org"], ["grey@example.org"]])
     }

@@ -87,13 +87,13 @@ final class ListedChannel: Channel {
 
     var timeouts: [Duration] { self.state.withLock { $0.timeouts } }
 
-    func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
+    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
         let answer = self.state.withLock { state in
             state.timeouts.append(timeout)
             return state.answers.isEmpty ? .success(nil) : state.answers.removeFirst()
         }
         await self.beforeAnswer()
-        return try answer.get()
+        return (try answer.get(), nil)
     }
 
     func check(timeout: Duration) async -> ChannelCheck { .undetermined("a listed channel has no receiver") }

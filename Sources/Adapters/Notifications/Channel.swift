@@ -8,10 +8,12 @@ internal import RunVocabulary
 ///
 /// It makes single attempts, and ``NotificationService`` retries them.
 protocol Channel: Sendable {
-    /// Delivers one notice and returns the receiver's remark, if any.
-    func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String?
-    /// The channel for the next attempt after this failure.
-    func retrying(after failure: ChannelFailure) -> any Channel
+    /// Makes one attempt to deliver a notice.
+    ///
+    /// `state` is the latest state that this channel returned for the notice's incident.
+    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    /// Whether the channel takes follow-ups, which update its earlier notices of an incident.
+    var wantsFollowUps: Bool { get }
     /// The shortest time between two messages that the other side accepts.
     var interval: Duration { get }
     /// Tests as much as is possible without sending a message.
@@ -19,10 +21,13 @@ protocol Channel: Sendable {
 }
 
 extension Channel {
-    func retrying(after failure: ChannelFailure) -> any Channel { self }
+    var wantsFollowUps: Bool { false }
 
     var interval: Duration { .zero }
 }
+
+/// The result of a successful attempt: the receiver's remark, and the incident's new state or `nil` if it is unchanged.
+typealias ChannelReceipt = (remark: String?, state: String?)
 
 /// The result of testing a channel without sending a message.
 package enum ChannelCheck: Hashable, Sendable {
@@ -42,8 +47,12 @@ struct ChannelFailure: Error, Hashable, Sendable {
     var retryAfter: Duration?
     /// Whether the other side limits our rate; such an attempt does not count as one of the policy's attempts.
     var isRateLimit = false
-    /// The mail recipients that are still without the notice, if others have it.
-    var refusedRecipients: [MailReceipt.RefusedRecipient] = []
+    /// The recipients for the next attempt, if others already have the notice; empty if the recipients are unchanged.
+    var remainingRecipients: [String] = []
+    /// A remark about the recipients that the next attempt leaves out, such as one that does not exist.
+    var remark: String?
+    /// The incident's new state, if the attempt changed it before it failed.
+    var state: String?
     var mayHaveArrived = false
     var isCancellation = false
 }

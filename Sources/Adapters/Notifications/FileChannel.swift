@@ -19,7 +19,7 @@ struct FileChannel: Channel {
         self.queue = DispatchQueue(label: "notifications.file")
     }
 
-    func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
+    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
         let line = notice.sanitized.json.bytes + [UInt8(ascii: "\n")]
         let path = self.path
         let failure: ChannelFailure? = await withCheckedContinuation { continuation in
@@ -28,7 +28,7 @@ struct FileChannel: Channel {
             }
         }
         if let failure { throw failure }
-        return nil
+        return (nil, nil)
     }
 
     /// Tests the permissions, and does not create the file.

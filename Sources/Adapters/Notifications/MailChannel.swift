@@ -11,8 +11,6 @@ struct MailChannel: Channel {
     private let sender: MailAddress
     private let recipients: [MailAddress]
     private let transfer: CurlTransfer
-    /// The recipients that an earlier attempt did not reach although it reached others.
-    private var refused: [MailReceipt.RefusedRecipient] = []
 
     /// Checks everything that can be known before the first mail.
     init(_ configuration: ChannelConfiguration.SMTP, transfer: CurlTransfer) throws(ChannelProblem) {
@@ -31,42 +29,51 @@ struct MailChannel: Channel {
         self.recipients = recipients
         self.transfer = transfer
         do throws(TransferError) {
-            try self.envelope(message: [], timeout: .seconds(1)).check()
+            try self.envelope(message: [], to: recipients, timeout: .seconds(1)).check()
         } catch {
             throw ChannelProblem(error.message)
         }
     }
 
-    func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
-        let message = MailMessage(notice, from: self.sender, to: self.recipients)
-        let receipt: MailReceipt
+    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+        let recipients = try self.recipients(of: notice)
+        let message = MailMessage(notice, from: self.sender, to: recipients)
+        let refused: [MailReceipt.RefusedRecipient]
         do throws(TransferError) {
-            receipt = try await self.transfer.send(self.envelope(message: message.bytes, timeout: timeout))
+            let envelope = self.envelope(message: message.bytes, to: recipients, timeout: timeout)
+            refused = try await self.transfer.send(envelope).refusedRecipients
         } catch {
-            var failure = ChannelFailure(error)
-            if !self.refused.isEmpty {
-                (failure.message, failure.refusedRecipients) = (Self.text(of: self.refused), self.refused)
-            }
-            throw failure
+            throw ChannelFailure(error)
         }
-        let refused = self.refused.filter { !$0.isTemporary } + receipt.refusedRecipients
-        guard !refused.contains(where: \.isTemporary) else {
-            throw ChannelFailure(message: Self.text(of: refused), isRetriable: true, refusedRecipients: refused)
+        let (deferred, unknown) = (refused.filter(\.isTemporary), refused.filter { !$0.isTemporary })
+        let remark = unknown.isEmpty ? nil : Self.text(of: unknown)
+        guard deferred.isEmpty else {
+            throw ChannelFailure(
+                message: Self.text(of: deferred),
+                isRetriable: true,
+                remainingRecipients: deferred.map(\.address),
+                remark: remark
+            )
         }
-        return refused.isEmpty ? nil : Self.text(of: refused)
+        return (remark, nil)
     }
 
-    /// The next attempt goes only to the recipients that were refused temporarily.
-    func retrying(after failure: ChannelFailure) -> any Channel {
-        var next = self
-        next.refused = failure.refusedRecipients
-        return next
+    private func recipients(of notice: Notice) throws(ChannelFailure) -> [MailAddress] {
+        guard !notice.recipients.isEmpty else { return self.recipients }
+        return try notice.recipients.map { text throws(ChannelFailure) in
+            guard let address = MailAddress(text) else {
+                let message = "'\(SanitizedText.line(text, limit: 100))' is not an address like name@example.org"
+                throw ChannelFailure(message: message, isRetriable: false)
+            }
+            return address
+        }
     }
 
     func check(timeout: Duration) async -> ChannelCheck {
         let server = self.configuration.server
         do throws(TransferError) {
-            let isLoggedIn = try await self.transfer.logIn(self.envelope(message: [], timeout: timeout))
+            let envelope = self.envelope(message: [], to: self.recipients, timeout: timeout)
+            let isLoggedIn = try await self.transfer.logIn(envelope)
             guard isLoggedIn || self.configuration.credentials == nil else {
                 return .undetermined("\(server) answers but offers no login, so user and password were not checked")
             }
@@ -83,15 +90,14 @@ struct MailChannel: Channel {
         return SanitizedText.line("partly delivered: the server refused \(list)", limit: 1000)
     }
 
-    private func envelope(message: [UInt8], timeout: Duration) -> MailEnvelope {
+    private func envelope(message: [UInt8], to recipients: [MailAddress], timeout: Duration) -> MailEnvelope {
         MailEnvelope(
             // libcurl sends the URL's path with EHLO, and without one cuts the host name at its first dot.
             server: "\(self.configuration.server)/\(self.configuration.hello ?? Self.hostName)",
             requireTLS: MailEnvelope.TLSRequirement(self.configuration.requireTLS),
             credentials: self.configuration.credentials.map { .init(user: $0.user, password: $0.password) },
             from: self.sender.address,
-            recipients: self.refused.isEmpty
-                ? self.recipients.map(\.address) : self.refused.filter(\.isTemporary).map(\.address),
+            recipients: recipients.map(\.address),
             message: message,
             timeout: timeout,
             connectTimeout: timeout,

@@ -11,7 +11,7 @@ struct MailMessage: Hashable, Sendable {
     let bytes: [UInt8]
 
     init(_ notice: Notice, from sender: MailAddress, to recipients: [MailAddress]) {
-        let (noticeID, runID) = (notice.id, notice.run)
+        let (noticeID, runID) = (notice.id, notice.incident)
         let notice = notice.sanitized
         let severity = notice.severity.rawValue
         var head = "From: \(sender.headerText)\r\n"

@@ -14,6 +14,26 @@ package struct Notice: Hashable, Sendable {
         case critical
     }
 
+    /// The event that a notice reports.
+    package enum Kind: Hashable, Sendable {
+        case message
+        /// A gate waits for approval, and a vote must carry `digest`.
+        case approvalRequest(step: String, digest: String, hasInputs: Bool)
+        /// A gate has closed, and the message says how and by whom.
+        case approvalClosed(step: String)
+        case runEnded(isHealed: Bool)
+        /// A problem of the daemon is over.
+        case resolved
+
+        /// Whether the notice only updates earlier notices of its incident.
+        package var isFollowUp: Bool {
+            switch self {
+            case .message, .approvalRequest: false
+            case .approvalClosed, .runEnded, .resolved: true
+            }
+        }
+    }
+
     /// A named value that goes with the message.
     package struct Fact: Hashable, Sendable {
         package var name: String
@@ -48,7 +68,17 @@ package struct Notice: Hashable, Sendable {
     package var facts: [Fact]
     /// The wall-clock time at which the notice was created, in Unix milliseconds.
     package var unixMilliseconds: Int64
+    package var kind: Kind
+    /// The key that related notices share: the run id, or a stable key for a problem of the daemon.
+    ///
+    /// It is PagerDuty's deduplication key, and it selects the thread in mail and Slack.
+    package var incident: String
+    /// The address of the approval page or the run's page.
+    package var link: String?
+    /// Mail addresses, phone numbers or Slack user ids that replace the channel's own recipients, unless empty.
+    package var recipients: [String]
 
+    /// Creates a notice, whose `incident` is its run by default.
     package init(
         id: String,
         run: String,
@@ -58,7 +88,11 @@ package struct Notice: Hashable, Sendable {
         message: String,
         step: String? = nil,
         facts: [Fact] = [],
-        unixMilliseconds: Int64
+        unixMilliseconds: Int64,
+        kind: Kind = .message,
+        incident: String? = nil,
+        link: String? = nil,
+        recipients: [String] = []
     ) {
         self.id = id
         self.run = run
@@ -69,6 +103,10 @@ package struct Notice: Hashable, Sendable {
         self.step = step
         self.facts = facts
         self.unixMilliseconds = unixMilliseconds
+        self.kind = kind
+        self.incident = incident ?? run
+        self.link = link
+        self.recipients = recipients
     }
 }
 

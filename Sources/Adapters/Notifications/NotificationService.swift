@@ -147,15 +147,17 @@ package struct NotificationService: Sendable {
         clock: C,
         _ report: inout DeliveryReport
     ) async {
-        var channel = entry.channel
+        let channel = entry.channel
+        var notice = notice
+        var remarks: [String] = []
+        var isPartial = false
         var pause = self.policy.firstPause
         var waited = min(started.duration(to: clock.now), self.policy.maxWait)
         var failures = 0
         var last: ChannelFailure?
         /// The report if no later attempt succeeds; a mail that some recipients have counts as delivered.
         func giveUp(_ note: String? = nil) {
-            let text = [last?.message, note].compactMap { $0 }.joined(separator: "; ")
-            let isPartial = last?.refusedRecipients.isEmpty == false
+            let text = (remarks + [last?.message, note].compactMap { $0 }).joined(separator: "; ")
             (report.outcome, report.remark) = isPartial ? (.delivered, text) : (.failed(text), nil)
         }
         let tooLong = "the rate limit would delay the notification by more than \(self.policy.maxWait)"
@@ -172,12 +174,18 @@ package struct NotificationService: Sendable {
             guard left > .zero else { return giveUp("another attempt would exceed \(self.policy.budget)") }
             report.attempts += 1
             do throws(ChannelFailure) {
-                report.remark = try await channel.send(notice, timeout: min(left, self.policy.attemptTimeout))
+                let receipt = try await channel.send(notice, state: nil, timeout: min(left, self.policy.attemptTimeout))
+                if let remark = receipt.remark { remarks.append(remark) }
+                report.remark = remarks.isEmpty ? nil : remarks.joined(separator: "; ")
                 report.outcome = .delivered
                 report.mayHaveArrived = false
                 return
             } catch {
                 last = error
+                if let remark = error.remark { remarks.append(remark) }
+                if !error.remainingRecipients.isEmpty {
+                    (notice.recipients, isPartial) = (error.remainingRecipients, true)
+                }
                 report.mayHaveArrived = report.mayHaveArrived || error.mayHaveArrived
                 failures += error.isRateLimit ? 0 : 1
                 guard error.isRetriable, !error.isCancellation, failures < self.policy.attempts else { return giveUp() }
@@ -193,7 +201,6 @@ package struct NotificationService: Sendable {
                         return giveUp("cancelled while waiting to try again")
                     }
                 }
-                channel = channel.retrying(after: error)
                 pause = min(pause * 2, self.policy.maxPause)
             }
         }

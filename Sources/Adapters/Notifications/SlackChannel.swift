@@ -27,10 +27,10 @@ struct SlackChannel: Channel {
         )
     }
 
-    func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
+    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
         let text = Self.escaped(notice.sanitized.plainText)
         try await self.endpoint.post(JSON.object([JSONMember("text", .string(text))]).bytes, timeout: timeout)
-        return nil
+        return (nil, nil)
     }
 
     func check(timeout: Duration) async -> ChannelCheck {

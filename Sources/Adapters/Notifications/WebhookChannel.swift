@@ -23,7 +23,7 @@ struct WebhookChannel: Channel {
         self.signingKey = configuration.signingKey
     }
 
-    func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
+    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
         let body = notice.sanitized.json.bytes
         var headers = [HTTPHeader("Idempotency-Key", notice.deliveryKey)]
         if let signingKey = self.signingKey {
@@ -33,7 +33,7 @@ struct WebhookChannel: Channel {
             headers.append(HTTPHeader("X-Selfheal-Signature", signature))
         }
         try await self.endpoint.post(body, headers: headers, timeout: timeout)
-        return nil
+        return (nil, nil)
     }
 
     func check(timeout: Duration) async -> ChannelCheck {
