@@ -140,6 +140,7 @@ let package = Package(
         module("Language/LanguageServer", ["RunVocabulary", "RunbookEditor", "RunbookLanguage", "RunbookSource"]),
 
         // Core: the plan and the state machines that make every decision. Pure.
+        module("Core/Outbox", ["RunVocabulary"]),
         module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
         module("Core/RunCore", ["CELExpressions", "RunPlan", "RunVocabulary"]),
         module(
@@ -174,26 +175,26 @@ let package = Package(
             ]
         ),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
-        module("Runtime/RunStorage", ["RunVocabulary"]),
+        module("Runtime/RunStorage", ["Outbox", "RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
-        module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "RunStorage"]),
+        module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "Outbox", "RunStorage", "RunVocabulary"]),
         module(
             "Runtime/SelfhealEngine",
             [
                 "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests",
-                "HostCommands", "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor",
-                "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
-                "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI",
-                "SystemIO",
+                "HostCommands", "LiveProbes", "Monitoring", "Notifications", "Outbox", "Probes", "RunCore",
+                "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
+                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
+                "SocketAPI", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
-                "Console", "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan",
-                "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
-                "SystemIO", "WebAPI",
+                "Console", "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "Outbox", "RunCore",
+                "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration",
+                "SelfhealEngine", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -206,10 +207,7 @@ let package = Package(
             "Adapters/HTTPRequests",
             ["CurlTransfer", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SecretSources"]
         ),
-        module(
-            "Adapters/Notifications",
-            ["Crypto", "CurlTransfer", "RunCore", "RunPlan", "RunPorts", "RunVocabulary"]
-        ),
+        module("Adapters/Notifications", ["Crypto", "CurlTransfer", "Outbox", "RunPlan", "RunVocabulary"]),
         module("Adapters/Commands/CommandReceipts"),
         module(
             "Adapters/Commands/HostCommands",
@@ -258,10 +256,10 @@ let package = Package(
             [
                 "ArgumentParser", "AuditLog", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer",
                 "Doctor", "DoctorChecks", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster",
-                "LanguageServer", "LiveProbes", "Logging", "Monitoring", "Notifications", "Probes", "ProjectFiles",
-                "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
-                "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
+                "LanguageServer", "LiveProbes", "Logging", "Monitoring", "Notifications", "Outbox", "Probes",
+                "ProjectFiles", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator",
+                "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
                 "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
             ]
         ),
@@ -385,7 +383,11 @@ let package = Package(
                 "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration",
             ]
         ),
-        tests("NotificationsTests", ["CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "TestSupport"]),
+        tests("OutboxTests", ["Outbox", "RunVocabulary"]),
+        tests(
+            "NotificationsTests",
+            ["CurlTransfer", "Notifications", "Outbox", "RunPlan", "RunVocabulary", "TestSupport"]
+        ),
         tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "TestSupport"]),
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
         tests("ProbeKafkaTests", ["LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),
@@ -403,7 +405,7 @@ let package = Package(
             ["RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary"]
         ),
         tests("PostgresClientTests", ["PostgresClient", "RunVocabulary", "TestSupport"]),
-        tests("SQLiteStorageTests", ["RunStorage", "SQLiteStorage"]),
+        tests("SQLiteStorageTests", ["Outbox", "RunStorage", "RunVocabulary", "SQLiteStorage"]),
         tests(
             "RunPlanTests",
             ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
@@ -469,8 +471,8 @@ let package = Package(
         tests(
             "SelfhealDaemonTests",
             [
-                "CELExpressions", "ControlAPI", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan",
-                "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "CELExpressions", "ControlAPI", "Logging", "Monitoring", "Notifications", "Outbox", "RunCore",
+                "RunPlan", "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML",
                 "SQLiteStorage", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "SystemIO",
                 "TestSupport",
             ]
@@ -478,9 +480,9 @@ let package = Package(
         tests(
             "SelfhealEngineTests",
             [
-                "ControlAPI", "ControlSocket", "Monitoring", "RunCore", "RunPlan", "RunPorts", "RunReports",
-                "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
-                "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
+                "ControlAPI", "ControlSocket", "Monitoring", "Outbox", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
             ]
         ),
         tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]),

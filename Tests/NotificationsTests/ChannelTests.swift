@@ -16,11 +16,10 @@ import Testing
         _ notice: Notice = .sample(),
         by configuration: ChannelConfiguration,
         with transfer: CurlTransfer,
-        policy: NotificationService.Policy = .init(firstPause: .milliseconds(1))
+        timeout: Duration = .seconds(10)
     ) async throws -> DeliveryReport {
         let directory = try ChannelDirectory(["oncall": configuration], transfer: transfer) { 1_795_230_900_000 }
-        let service = NotificationService(directory: directory, policy: policy)
-        return try #require(await service.deliver(notice, to: ["oncall"]).first)
+        return await directory.deliver(notice, to: "oncall", timeout: timeout)
     }
 
     // MARK: Mail
@@ -132,19 +131,12 @@ import Testing
         }
     }
 
-    @Test func `a server that never answers costs no more than the budget`() async throws {
+    @Test func `a server that never answers times out in each attempt`() async throws {
         let server = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { server.stop() }
         try await withWorld { transfer, _ in
-            let policy = NotificationService.Policy(
-                attempts: 2,
-                budget: .seconds(20),
-                attemptTimeout: .milliseconds(200),
-                firstPause: .milliseconds(1)
-            )
-            let report = try await Self.deliver(by: Self.mail(server.port), with: transfer, policy: policy)
-            #expect(report.attempts == 2)
-            #expect(report.duration < .seconds(20))
+            let report = try await Self.deliver(by: Self.mail(server.port), with: transfer, timeout: .milliseconds(130))
+            #expect(report.attempts == 3)
             #expect(!report.isDelivered)
             #expect(!report.mayHaveArrived)
         }

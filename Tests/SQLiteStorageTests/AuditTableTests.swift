@@ -55,7 +55,10 @@ import Testing
         let first = try place.open()
         try await first.createRun(.sample("a"), first: [.sample("a", 1)])
         await first.close()
-        try RawSQLite.execute("DROP TABLE audit; PRAGMA user_version = 3", at: place.database)
+        try RawSQLite.execute(
+            "DROP TABLE audit; \(OutboxTableTests.dropTables); PRAGMA user_version = 3",
+            at: place.database
+        )
         let reader = try place.open(.readOnly)
         #expect(try await reader.records(of: "a") == [.sample("a", 1)])
         #expect(try await reader.auditRows(.after(0)).isEmpty)

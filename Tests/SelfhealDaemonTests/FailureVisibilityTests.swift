@@ -1,9 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Foundation
 import Monitoring
-import Notifications
+import Outbox
 import RunCore
 import RunStorage
 import RunVocabulary
@@ -137,6 +138,7 @@ import Testing
         try await Self.waitForNotice("A notification from the daemon did not reach", in: directory)
         let metrics = try await RawClient.get(port: service.port, "/metrics").text
         #expect(metrics.contains(#"selfheal_notice_failures_total{channel="broken"} 2"#))
+        #expect(metrics.contains(#"selfheal_channel_failing{channel="broken"} 1"#))
         try await service.stop()
         try FileManager.default.removeItem(atPath: directory)
     }
@@ -163,6 +165,23 @@ import Testing
         #expect(service?.lines.contains { $0.event == "notice" && $0.message.contains("no luck") } == isReported)
     }
 
+    @Test func `a notice that expired while the daemon was down is logged, counted and reported`() async throws {
+        let directory = try Service.directory()
+        let store = try SQLiteStore.open(directory: "\(directory)/store", mode: .engine)
+        let old = Instant(milliseconds: 0)
+        let message = OutboxMessage(id: "m", incident: "m", runbook: "r", title: "", severity: .info, text: "", at: old)
+        try await store.changeOutbox(OutboxChanges(added: [OutboxRow(message, to: "broken", origin: .daemon)]))
+        await store.close()
+        let service = try await Service(directory, watch: "channels: [record]")
+        _ = try await service.logs("notice_expired")
+        try await Self.waitForNotice("for channel 'broken' was given up", in: directory)
+        let metrics = try await RawClient.get(port: service.port, "/metrics").text
+        #expect(metrics.contains(#"selfheal_notice_deliveries_total{channel="broken",result="expired"} 1"#))
+        #expect(try await service.engine.channelHealth().map(\.expired) == [1, 0])
+        try await service.stop()
+        try FileManager.default.removeItem(atPath: directory)
+    }
+
     @Test func `counters start at 0`() async throws {
         try await Self.withService { service, _ in
             let metrics = try await RawClient.get(port: service.port, "/metrics").text
@@ -171,6 +190,8 @@ import Testing
                 #"kafka_healing_recovery_attempts_total{node_id="k1",action_type="changes"}"#,
                 #"kafka_healing_recovery_success_total{node_id="engine",action_type="changes"}"#,
                 #"selfheal_notice_failures_total{channel="record"}"#,
+                #"selfheal_notice_deliveries_total{channel="record",result="expired"}"#,
+                #"selfheal_notices_queued{channel="record"}"#, #"selfheal_channel_failing{channel="record"}"#,
             ] {
                 #expect(metrics.contains("\(series) 0\n"), "\(series)")
             }
@@ -191,8 +212,8 @@ import Testing
         try FileManager.default.removeItem(atPath: directory)
     }
 
-    @Test func `previews assume the longest delivery that the policy allows`() {
-        let policy = NotificationService.Policy()
-        #expect(policy.budget + policy.maxWait == RunCore.Notice.maxDeliveryTime.duration)
+    @Test func `previews assume the longest wait for a first result`() {
+        let attempts = OutboxLimits.attemptTimeout * OutboxLimits.firstAttempts
+        #expect(attempts + OutboxLimits.maxWait == RunCore.Notice.maxDeliveryTime)
     }
 }

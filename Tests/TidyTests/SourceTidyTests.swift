@@ -11,7 +11,7 @@ import Testing
         "RunbookCompiler", "RunCore", "KeyTables",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
         "RunReplay", "RunReports", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage",
-        "ControlAPI", "InventoryImport",
+        "ControlAPI", "InventoryImport", "Outbox",
     ]
 
     @Test(arguments: pure)

@@ -191,6 +191,23 @@ import Testing
         #expect(html.contains(">violated</span><span>every path ends within"))
     }
 
+    @Test func `the overview shows a failing channel`() async throws {
+        let site = try Site()
+        let configuration = """
+            cluster: { name: shop, nodes: [{ name: web1, host: 127.0.0.1 }] }
+            http: { listen: "127.0.0.1:\(site.port)" }
+            security: { audit: { channels: [vault] } }
+            notifications: { channels: { vault: { kind: file, path: absent/<b> } } }
+            \(Site.people)
+
+            """
+        _ = try Selfheal.write(configuration, "selfheal.yaml", in: site.project.directory)
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let html = try await site.page("/", as: site.signIn("lin")) { $0.contains("Channel vault:") }.html
+        #expect(html.contains("1 notification queued") && html.contains("&lt;b&gt;"))
+    }
+
     @Test func `a simulation reports its distribution, and refuses what it cannot simulate`() async throws {
         let site = try Site()
         let daemon = try await site.serve()

@@ -6,7 +6,7 @@ internal import RunVocabulary
 
 /// A notification channel.
 ///
-/// It makes single attempts, and ``NotificationService`` retries them.
+/// It makes single attempts, and the outbox retries them.
 protocol Channel: Sendable {
     /// Makes one attempt to deliver a notice.
     ///

@@ -31,9 +31,6 @@ package struct ChannelDirectory: Sendable {
 
     struct Entry: Sendable {
         let channel: any Channel
-        /// The channel's own concurrency limiter, so that a slow channel delays no other.
-        let places: DeliveryLimiter
-        let pacer = DeliveryPacer()
     }
 
     private let entries: [String: Entry]
@@ -60,7 +57,7 @@ package struct ChannelDirectory: Sendable {
                     case .file(let path): try FileChannel(path: path)
                     case .console: try FileChannel(path: "/dev/stderr")
                     }
-                entries[name] = Entry(channel: channel, places: DeliveryLimiter())
+                entries[name] = Entry(channel: channel)
             } catch {
                 problems.append(Invalid.Problem(channel: name, message: error.message))
             }
@@ -71,7 +68,7 @@ package struct ChannelDirectory: Sendable {
 
     /// For tests: channels that are not made from configuration.
     init(_ channels: [String: any Channel]) {
-        self.entries = channels.mapValues { Entry(channel: $0, places: DeliveryLimiter()) }
+        self.entries = channels.mapValues { Entry(channel: $0) }
     }
 
     package var names: [String] { self.entries.keys.sorted() }

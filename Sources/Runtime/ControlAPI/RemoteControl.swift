@@ -20,6 +20,7 @@ package protocol RemoteControl: ControlAPI {
 
     func nodes(as principal: Principal) async throws(ControlFailure) -> [NodeStatus]
     func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus]
+    func channels(as principal: Principal) async throws(ControlFailure) -> [ChannelHealth]
     func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry]
     func runbook(_ name: String, as principal: Principal) async throws(ControlFailure) -> RunbookDetail
     func plan(

@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunCore
+package import RunCore
 import RunPlan
 import RunPorts
-import RunVocabulary
+package import RunVocabulary
 
 extension RunDriver.Dependencies {
     /// Sends the action with its secrets substituted, and masks them in the result.
@@ -81,7 +81,7 @@ extension RunDriver.Dependencies {
 
 extension Notice {
     /// Creates the notice that approvers receive when a gate opens.
-    init(asking gate: Gate, of run: RunID) {
+    package init(asking gate: Gate, of run: RunID) {
         self.init(
             id: NoticeID("\(run)-\(gate.step)-gate"),
             step: gate.step,

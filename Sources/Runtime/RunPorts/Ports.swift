@@ -142,7 +142,7 @@ extension ProbeRunner {
 
 /// Sends notifications.
 package protocol Notifier: Sendable {
-    /// Sends a notice, and returns one delivery for each of its channels.
+    /// Waits for the first result of a notice on each of its channels; the delivery may continue after a failure.
     func notify(_ notice: Notice, of binding: RunBinding, at moment: Instant) async -> [Delivery]
 }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import Outbox
 import RunVocabulary
 
 /// The name and stored format of one value of the daemon's state.
@@ -46,11 +47,20 @@ extension Store {
         return try key.decode(text)
     }
 
-    /// Stores a value, or clears it for `nil`, in one transaction with the audit records of the change.
-    package func set<Value>(_ key: StateKey<Value>, to value: Value?, audit: [AuditRow] = []) async throws {
+    /// Stores a value, or clears it for `nil`, in one transaction with the audit records and notifications of the change.
+    package func set<Value>(
+        _ key: StateKey<Value>,
+        to value: Value?,
+        audit: [AuditRow] = [],
+        outbox: OutboxChanges? = nil
+    ) async throws {
         let text = try value.map(key.encode) ?? ""
-        guard audit.isEmpty else {
-            return try await self.appendAudit(audit, with: StoreSetting(key: key.name, value: text))
+        guard audit.isEmpty, outbox?.isEmpty ?? true else {
+            return try await self.appendAudit(
+                audit,
+                with: StoreSetting(key: key.name, value: text),
+                outbox: outbox ?? OutboxChanges()
+            )
         }
         try await self.setSetting(key.name, to: text)
     }

@@ -1,11 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The durable state of an engine: runs, their journals, alerts, the audit log and the daemon's own state.
+package import Outbox
+
+/// The durable state of an engine: runs, their journals, alerts, the outbox, the audit log and the daemon's own state.
 ///
 /// A write is durable when it returns. After a failed write, the store refuses all further writes until it is opened again.
-/// The `audit` rows of a write are appended in its transaction, and not at all if the write is refused.
-package protocol Store: Sendable {
+/// The `audit` rows and `outbox` changes of a write are applied in its transaction, and not at all if the write is refused.
+package protocol Store: OutboxStore {
     /// The fencing number, which grows each time that an engine opens the store.
     var term: UInt64 { get }
     /// The reason why the store accepts no more writes, or `nil` if it does.
@@ -24,12 +26,18 @@ package protocol Store: Sendable {
         first: [JournalRecord],
         answering alert: Int64?,
         settings: [StoreSetting],
-        audit: [AuditRow]
+        audit: [AuditRow],
+        outbox: OutboxChanges
     ) async throws(StoreError)
     /// Appends records to one run's journal and updates the run, in one transaction.
     ///
     /// The records must follow the run's last one without a gap, and calls for one run must not overlap.
-    func append(_ batch: [JournalRecord], runUpdate: RunUpdate?, audit: [AuditRow]) async throws(StoreError)
+    func append(
+        _ batch: [JournalRecord],
+        runUpdate: RunUpdate?,
+        audit: [AuditRow],
+        outbox: OutboxChanges
+    ) async throws(StoreError)
     /// Reads and verifies at most `limit` records of a run; only an empty result means that there are no more.
     func records(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord]
     func runs(_ filter: RunFilter) async throws(StoreError) -> [RunSummary]
@@ -76,7 +84,7 @@ package protocol Store: Sendable {
     // MARK: Audit log
 
     /// Appends to the audit log and changes a setting, if one is given, in one transaction.
-    func appendAudit(_ rows: [AuditRow], with setting: StoreSetting?) async throws(StoreError)
+    func appendAudit(_ rows: [AuditRow], with setting: StoreSetting?, outbox: OutboxChanges) async throws(StoreError)
     /// Reads one page; only an empty result means that there are no more records.
     func auditRows(_ range: AuditRange) async throws(StoreError) -> [AuditRow]
     /// Deletes the bodies of a range of records, and appends the record that says so, in one transaction.
@@ -88,6 +96,14 @@ package protocol Store: Sendable {
 }
 
 extension Store {
+    package func append(_ batch: [JournalRecord], runUpdate: RunUpdate?, audit: [AuditRow]) async throws(StoreError) {
+        try await self.append(batch, runUpdate: runUpdate, audit: audit, outbox: OutboxChanges())
+    }
+
+    package func appendAudit(_ rows: [AuditRow], with setting: StoreSetting?) async throws(StoreError) {
+        try await self.appendAudit(rows, with: setting, outbox: OutboxChanges())
+    }
+
     /// Finds the run with this id, or the only run whose id starts with it.
     package func findRun(_ prefix: String) async throws(StoreError) -> RunSummary {
         let matches = try await self.runs(.identifierPrefix(prefix))

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GRDB
+import Outbox
 import RunStorage
 
 /// Writes work into an open transaction.
@@ -24,13 +25,16 @@ struct JournalWriter {
         case pruneAudit(ClosedRange<Int64>, StoreSetting)
         /// Appends to the audit log, unless the other work is refused.
         indirect case audited(Work?, [AuditRow])
+        /// Changes the outbox, unless the other work is refused.
+        indirect case notifying(Work?, OutboxChanges)
+        case pruneOutbox(before: Int64, keeping: Int)
 
         /// The alerts that this work answers.
         var answeredAlerts: [Int64] {
             switch self {
             case .createRun(_, _, let alert, _): alert.map { [$0] } ?? []
             case .answerAlerts(let numbers, _): numbers
-            case .audited(let work, _): work?.answeredAlerts ?? []
+            case .audited(let work, _), .notifying(let work, _): work?.answeredAlerts ?? []
             default: []
             }
         }
@@ -41,8 +45,9 @@ struct JournalWriter {
         var mayJoin: Bool {
             switch self {
             case .createRun, .append, .setSetting, .answerAlerts: true
-            case .acceptAlerts, .resolveAlerts, .pruneAlerts, .pruneRun, .pruneTombstones, .pruneAudit: false
-            case .audited(let work, _): work?.mayJoin ?? true
+            case .acceptAlerts, .resolveAlerts, .pruneAlerts, .pruneRun, .pruneTombstones, .pruneAudit, .pruneOutbox:
+                false
+            case .audited(let work, _), .notifying(let work, _): work?.mayJoin ?? true
             }
         }
 
@@ -63,7 +68,11 @@ struct JournalWriter {
                 // The rows of other work do not count as records, so that they do not cause more transactions.
                 (work?.weight ?? Weight(records: rows.count, bytes: 0))
                     + Weight(records: 0, bytes: rows.reduce(0) { $0 + ($1.body?.utf8.count ?? 0) })
-            case .pruneAlerts, .pruneTombstones: Weight(records: JournalLimits.recordsPerTransaction, bytes: 0)
+            case .notifying(let work, let changes):
+                (work?.weight ?? Weight(records: 1 + changes.added.count + changes.updated.count, bytes: 0))
+                    + Weight(records: 0, bytes: changes.added.reduce(0) { $0 + $1.message.text.utf8.count })
+            case .pruneAlerts, .pruneTombstones, .pruneOutbox:
+                Weight(records: JournalLimits.recordsPerTransaction, bytes: 0)
             }
         }
     }
@@ -120,6 +129,12 @@ struct JournalWriter {
                 return refusal
             }
             try AuditWriter.append(rows, in: database)
+        case .notifying(let work, let changes):
+            if let work, let refusal = try self.perform(work, in: database) {
+                return refusal
+            }
+            try OutboxWriter.apply(changes, in: database)
+        case .pruneOutbox(let moment, let count): try OutboxWriter.prune(before: moment, keeping: count, in: database)
         }
         return nil
     }

@@ -2,16 +2,24 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GRDB
+package import Outbox
 package import RunStorage
 
 /// Stores the audit log.
 extension SQLiteStore {
-    package func appendAudit(_ rows: [AuditRow], with setting: StoreSetting? = nil) async throws(StoreError) {
+    package func appendAudit(
+        _ rows: [AuditRow],
+        with setting: StoreSetting? = nil,
+        outbox: OutboxChanges = OutboxChanges()
+    ) async throws(StoreError) {
         guard let setting else {
-            return try await self.writer().perform(.audited(nil, rows))
+            return try await self.writer().perform(.audited(nil, rows), with: outbox)
         }
         try WriteValidator.check(setting: setting.key, setting.value)
-        try await self.writer().perform(.audited(.setSetting(key: setting.key, value: setting.value), rows))
+        try await self.writer().perform(
+            .audited(.setSetting(key: setting.key, value: setting.value), rows),
+            with: outbox
+        )
         self.settings?.change([setting])
     }
 

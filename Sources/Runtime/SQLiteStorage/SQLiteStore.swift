@@ -2,12 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GRDB
+package import Outbox
 package import RunStorage
 
 /// The embedded store, which keeps every run's plan, state and records in one SQLite file.
 ///
 /// One process at a time is the directory's *engine* and may write. Any number may read, with or without an engine.
-/// Once ``append(_:runUpdate:audit:)`` returns, its records survive a power loss, because every commit flushes the log
+/// Once ``append(_:runUpdate:audit:outbox:)`` returns, its records survive a power loss, because every commit flushes the log
 /// (`journal_mode=WAL` and `synchronous=FULL`, both verified after opening).
 package final class SQLiteStore: Store {
     package enum Mode: Hashable, Sendable {
@@ -134,7 +135,8 @@ extension SQLiteStore {
         first: [JournalRecord] = [],
         answering alert: Int64? = nil,
         settings: [StoreSetting] = [],
-        audit: [AuditRow] = []
+        audit: [AuditRow] = [],
+        outbox: OutboxChanges = OutboxChanges()
     ) async throws(StoreError) {
         try WriteValidator.check(row)
         try WriteValidator.check(first, of: row.summary.id)
@@ -144,7 +146,8 @@ extension SQLiteStore {
         self.absentStates?.remove(row.summary.state)
         defer { self.absentStates?.remove(row.summary.state) }
         try await self.writer().perform(
-            .audited(.createRun(row, first: first, answering: alert, settings: settings), audit)
+            .audited(.createRun(row, first: first, answering: alert, settings: settings), audit),
+            with: outbox
         )
         self.settings?.change(settings)
     }
@@ -157,7 +160,8 @@ extension SQLiteStore {
     package func append(
         _ batch: [JournalRecord],
         runUpdate: RunUpdate? = nil,
-        audit: [AuditRow] = []
+        audit: [AuditRow] = [],
+        outbox: OutboxChanges = OutboxChanges()
     ) async throws(StoreError) {
         guard let run = batch.first?.run ?? runUpdate?.run else {
             return
@@ -169,7 +173,8 @@ extension SQLiteStore {
         self.absentStates?.remove(runUpdate?.state)
         defer { self.absentStates?.remove(runUpdate?.state) }
         try await self.writer().perform(
-            audit.isEmpty ? .append(batch, runUpdate) : .audited(.append(batch, runUpdate), audit)
+            audit.isEmpty ? .append(batch, runUpdate) : .audited(.append(batch, runUpdate), audit),
+            with: outbox
         )
     }
 

@@ -103,12 +103,43 @@ enum StoreSchema {
             WHEN NEW.number <> OLD.number OR NEW.at <> OLD.at OR NEW.hash <> OLD.hash OR NEW.body IS NOT NULL
             BEGIN SELECT RAISE(ABORT, 'the audit log is append-only'); END;
         """,
+        // The delivery loop reads new rows by number, so AUTOINCREMENT keeps numbers from being reused.
+        """
+        CREATE TABLE outbox (
+            number INTEGER PRIMARY KEY AUTOINCREMENT,
+            id TEXT NOT NULL UNIQUE,
+            cluster TEXT,
+            channel TEXT NOT NULL,
+            incident TEXT NOT NULL,
+            escalation TEXT,
+            due_at INTEGER NOT NULL,
+            state TEXT NOT NULL,
+            ended_at INTEGER,
+            body TEXT NOT NULL
+        ) STRICT;
+        CREATE INDEX outbox_state ON outbox (state);
+        CREATE INDEX outbox_incident ON outbox (incident);
+        CREATE INDEX outbox_escalation ON outbox (escalation) WHERE escalation IS NOT NULL;
+
+        CREATE TABLE outbox_thread (
+            incident TEXT NOT NULL,
+            channel TEXT NOT NULL,
+            state TEXT,
+            PRIMARY KEY (incident, channel)
+        ) STRICT, WITHOUT ROWID;
+
+        CREATE TABLE outbox_channel (
+            name TEXT PRIMARY KEY,
+            body TEXT NOT NULL
+        ) STRICT, WITHOUT ROWID;
+        """,
     ]
 
     static var version: Int { steps.count }
     /// The oldest version that can be read without a migration; its audit log is empty.
     static let oldestReadable = 3
     static let firstWithAudit = 4
+    static let firstWithOutbox = 5
 
     /// Brings an empty or older database to the version this engine knows, in one transaction.
     static func migrate(_ database: Database, path: String) throws {

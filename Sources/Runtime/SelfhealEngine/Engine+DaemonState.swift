@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Monitoring
-import Notifications
 package import RunCore
 import RunExecutor
 package import RunPlan
@@ -129,26 +128,6 @@ extension Engine {
     ///
     /// It contains a space, so it cannot clash with a login or a person's name.
     package static let daemonName: PersonName = "selfheal serve"
-
-    /// Sends a notification that concerns no run.
-    ///
-    /// - Returns: The channels that did not reach every recipient, with their reasons.
-    package func announce(_ notice: MonitorNotice, on channels: [String]) async -> [Delivery] {
-        let moment = self.clock.now
-        let clusters = self.configuration.clusters.map(\.clusterName).joined(separator: ", ")
-        return await self.messenger.announce(
-            ChannelNotifier.Announcement(
-                id:
-                    "watch-\(ContentDigest(of: Array(notice.message.utf8)).description.suffix(16))-\(moment.milliseconds)",
-                runbook: notice.runbook ?? "watch",
-                title: "Selfheal daemon for \(clusters)",
-                severity: notice.severity,
-                message: notice.message
-            ),
-            on: channels,
-            at: moment
-        ).filter { $0.problem != nil }
-    }
 
     /// Attaches the daemon, which then answers `why` and run requests, and is notified of freezes.
     package func attach(_ watch: AttachedDaemon, as scope: MonitorScope = .main) {

@@ -8,7 +8,7 @@ import HTTPRequests
 import HostCommands
 import LiveProbes
 import Monitoring
-import Notifications
+import Outbox
 import Probes
 import RunCore
 import RunExecutor
@@ -41,13 +41,7 @@ package final class Engine: Sendable {
     /// A run is normally driven right after its creation.
     private static let freshLimit = 1_000
 
-    /// The state that a reload can change.
-    fileprivate struct Settings {
-        var configuration: SelfhealConfiguration
-        var messenger: ChannelNotifier
-    }
-
-    private let settings: Mutex<Settings>
+    private let settings: Mutex<SelfhealConfiguration>
     let store: any Store
     private let prober: SocketProber
     private let client: SSHClient
@@ -55,6 +49,7 @@ package final class Engine: Sendable {
     private let requests: RequestLedger
     let supervisor: LocalSupervisor
     let auditTrail: AuditTrail
+    let outbox: OutboxDispatcher
     let locks: LockManager
     let freezes: FreezeStore
     let credentials: CredentialService
@@ -131,20 +126,22 @@ package final class Engine: Sendable {
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
-        self.settings = Mutex(try Settings(configuration, over: self.transfer))
+        self.settings = Mutex(configuration)
+        let channels = try configuration.outboxChannels(over: self.transfer)
+        self.outbox = OutboxDispatcher(store: self.store, clock: SystemWallClock(), channels: channels)
     }
 
     package var configuration: SelfhealConfiguration {
-        self.settings.withLock { $0.configuration }
+        self.settings.withLock { $0 }
     }
 
-    var messenger: ChannelNotifier {
-        self.settings.withLock { $0.messenger }
+    deinit {
+        self.outbox.stop()
     }
 
     /// Applies a new configuration.
     ///
-    /// Active runs keep the nodes and channels that they started with.
+    /// Active runs keep the nodes that they started with, and all notifications use the new channels.
     ///
     /// - Throws: ``EngineError`` if a channel is invalid or the store has changed. Nothing is changed in that case.
     package func reconfigure(_ configuration: SelfhealConfiguration) throws(EngineError) {
@@ -153,14 +150,15 @@ package final class Engine: Sendable {
         else {
             throw EngineError("changing 'store:' needs a restart")
         }
-        let settings = try Settings(configuration, over: self.transfer)
+        let channels = try configuration.outboxChannels(over: self.transfer)
         do {
             try DescriptorLimit.raise(forNodes: configuration.spanningInventory.nodes.count)
             self.auditTrail.policy = try AuditTrail.Policy(configuration)
         } catch {
             throw EngineError("\(error)")
         }
-        self.settings.withLock { $0 = settings }
+        self.settings.withLock { $0 = configuration }
+        self.outbox.channels = channels
         self.supervisor.environment = LocalEnvironment(without: configuration.variables)
     }
 
@@ -170,6 +168,7 @@ package final class Engine: Sendable {
     package func close() async {
         // The server waits for pending replies, so the operator whose request ended the run still gets one.
         await self.server.withLock { $0.take() }?.stop()
+        await self.outbox.stop()?.value
         await self.client.shutDown()
         await self.prober.shutdown()
         await self.transfer.shutdown()
@@ -214,7 +213,14 @@ package final class Engine: Sendable {
     ) async throws {
         let (row, settings) = (try self.row(of: binding, source), try self.storedSettings(of: binding, cause: cause))
         let audit = try self.auditTrail.rows([AuditEvent(creating: row.summary, of: binding, cause: cause)])
-        try await self.store.createRun(row, first: [], answering: alert, settings: settings, audit: audit)
+        try await self.store.createRun(
+            row,
+            first: [],
+            answering: alert,
+            settings: settings,
+            audit: audit,
+            outbox: OutboxChanges()
+        )
         self.state.withLock { state in
             if state.fresh.count < Self.freshLimit {
                 state.fresh[binding.run] = binding
@@ -380,9 +386,13 @@ package final class Engine: Sendable {
         probes.secrets = probes.secrets.limited(to: binding)
         secrets.configured = probes.secrets
         let requests = CurlRequestRunner(transfer: self.transfer, inventory: binding.inventory, secrets: probes.secrets)
+        let notices = self.notices(of: binding, source: observer as? any RunNoticeSource)
         #if DEBUG
-        let log = CrashingLog.around(log)
+        let log = CrashingLog.around(log.notifying(notices))
+        #else
+        let log = log.notifying(notices)
         #endif
+        self.outbox.start()
         let driver = RunDriver(
             binding: binding,
             dependencies: RunDriver.Dependencies(
@@ -393,7 +403,7 @@ package final class Engine: Sendable {
                 ),
                 requests: GuardedRequests(base: requests, guardRails: guardRails),
                 probes: probes,
-                messenger: self.messenger,
+                messenger: self.outbox,
                 observer: observer,
                 clock: self.clock,
                 secrets: secrets
@@ -464,21 +474,9 @@ package final class Engine: Sendable {
     /// Returns a handle to a run, whether this engine drives it or it is only in the store.
     package func reach(_ run: RunID) -> any ReachableRun {
         guard let (handle, scope) = self.state.withLock({ $0.handles[run] }) else {
-            return StoredRun(id: run, store: self.store, audit: self.auditTrail)
+            return StoredRun(id: run, store: self.store, audit: self.auditTrail) { self.notices(of: $0) }
         }
         return DrivenRun(handle: handle, locks: self.locks, watch: self.monitor(scope))
-    }
-}
-
-extension Engine.Settings {
-    fileprivate init(_ configuration: SelfhealConfiguration, over transfer: CurlTransfer) throws(EngineError) {
-        self.init(
-            configuration: configuration,
-            messenger: ChannelNotifier(
-                service: NotificationService(directory: try configuration.directory(over: transfer)),
-                consoleURL: configuration.http?.publicURL
-            )
-        )
     }
 }
 

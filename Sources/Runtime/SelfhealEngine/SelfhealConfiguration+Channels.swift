@@ -3,6 +3,7 @@
 
 import CurlTransfer
 package import Notifications
+import Outbox
 import RunPlan
 import RunVocabulary
 package import SelfhealConfiguration
@@ -25,6 +26,20 @@ extension SelfhealConfiguration {
             let problems = error.problems.map { "channel '\($0.channel)': \($0.message)" }
             throw EngineError(problems.joined(separator: "\n"))
         }
+    }
+
+    /// The channels with their delivery rules.
+    func outboxChannels(over transfer: CurlTransfer) throws(EngineError) -> OutboxDispatcher.Channels {
+        let directory = try self.directory(over: transfer)
+        var policies: [String: ChannelPolicy] = [:]
+        for channel in self.channels {
+            var policy = directory.policy(of: channel.name)
+            policy?.fallback = channel.delivery.fallback
+            policy?.expiry = channel.delivery.expiry
+            policy?.groupAbove = channel.groupAbove
+            policies[channel.name] = policy
+        }
+        return OutboxDispatcher.Channels(policies: policies) { await directory.attempt($0, state: $1) }
     }
 
     /// Tests each channel without sending a message; a channel whose settings are invalid fails.

@@ -36,9 +36,12 @@ extension Console {
                 "mayLift": principal.may(.freeze, on: freeze.cluster ?? Permission.everything),
             ]
         }
+        let channels = try await self.control.channels(as: principal).compactMap { channel -> Fields? in
+            channel.warning.map { ["name": channel.name.printable, "warning": $0.printable] }
+        }
         let fields: Fields = [
             "isOverview": true, "urgent": urgent.map { Fields($0) }, "active": Self.table(active),
-            "recent": Self.table(recent),
+            "recent": Self.table(recent), "channels": channels,
             "groups": Self.groups(of: nodes), "freezes": freezes, "why": await self.explanation(for: principal),
             "mayFreeze": principal.may(.freeze, on: nil),
             "mayFreezeAll": principal.may(.freeze, on: Permission.everything),

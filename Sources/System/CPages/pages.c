@@ -246,6 +246,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0545.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0546.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0550.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0556.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0560.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0561.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0562.md" suffix(, 0,)

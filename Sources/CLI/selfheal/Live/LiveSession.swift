@@ -20,6 +20,8 @@ import SocketAPI
 struct LiveSession {
     let engine: Engine
     private let printer: ProgressPrinter
+    /// The longest that the end of a run waits for notifications that have no result yet.
+    private static let deliveryTimeout = Milliseconds.seconds(10)
 
     static func open(_ configuration: SelfhealConfiguration, isQuiet: Bool) async throws -> LiveSession {
         do throws(EngineError) {
@@ -120,9 +122,16 @@ struct LiveSession {
             let outcome = try await self.engine.drive(run, observer: self.printer, despiteDoubt: despiteDoubt)
             Terminal.endPrompt()
             let left = try await self.engine.doubts(leftBy: run)
+            let queued = await self.engine.finishDeliveries(within: Self.deliveryTimeout)
             await self.engine.close()
             Terminal.output("\(run) \(outcome.rawValue)")
             Terminal.printMessage("for details: selfheal show \(run)")
+            for (channel, count) in queued.sorted(by: { $0.key < $1.key }) {
+                Terminal.printMessage(
+                    "still queued for channel '\(channel)': \(count.counted("notification")); the next 'selfheal serve', "
+                        + "'run' or 'resume' continues the delivery (see 'selfheal notify queue')"
+                )
+            }
             if let left {
                 Terminal.printMessage(left.text)
             }

@@ -125,8 +125,14 @@ package struct MonitorNotice: Hashable, Sendable {
     /// The runbook concerned, or `nil` for a notice about the daemon as a whole.
     package var runbook: String?
     package var message: String
+    /// The run or the lasting problem that it reports, if later notices may concern the same one.
+    package var incident: String?
 
-    package init(severity: Severity, runbook: String?, message: String) {
+    /// The incident of a daemon that cannot reach most of its nodes.
+    package static let connectivity = "connectivity"
+
+    package init(severity: Severity, runbook: String?, message: String, incident: String? = nil) {
+        self.incident = incident
         self.severity = severity
         self.runbook = runbook
         self.message = message

@@ -11,10 +11,11 @@ extension MonitorMachine {
         _ runbook: String?,
         _ message: String,
         _ weight: NotificationRateLimiter.Weight? = nil,
-        on topic: String? = nil
+        on topic: String? = nil,
+        incident: String? = nil
     ) {
         let weight = weight ?? (severity == .critical ? .critical : .usual)
-        var notice = MonitorNotice(severity: severity, runbook: runbook, message: message)
+        var notice = MonitorNotice(severity: severity, runbook: runbook, message: message, incident: incident)
         guard let message = self.rateLimiter.admitNotice(message, weight, on: topic, at: self.now) else {
             self.effects.append(.note(.notificationSuppressed(notice)))
             return
@@ -118,11 +119,17 @@ extension MonitorMachine {
                 .critical,
                 nil,
                 "\(unseen) of \(self.schedule.nodes.count) nodes are unreachable. Selfheal's own network "
-                    + "connection may be the cause, so no run starts until more nodes respond."
+                    + "connection may be the cause, so no run starts until more nodes respond.",
+                incident: MonitorNotice.connectivity
             )
         } else {
             self.effects.append(.note(.sighted))
-            self.notify(.info, nil, "More than half of the nodes are reachable again.")
+            self.notify(
+                .info,
+                nil,
+                "More than half of the nodes are reachable again.",
+                incident: MonitorNotice.connectivity
+            )
         }
     }
 }

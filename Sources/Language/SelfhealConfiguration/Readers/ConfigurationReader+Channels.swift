@@ -341,7 +341,7 @@ extension ConfigurationReader.KindWord {
 
     private func table(_ description: String, including included: [KeyTable] = [], _ keys: Key...) -> KeyTable {
         let kind = Key("kind", .word([self.rawValue]), required: true, description)
-        return KeyTable("\(self.rawValue)_channel", including: included, [kind] + keys)
+        return KeyTable("\(self.rawValue)_channel", including: included + [.delivery], [kind] + keys)
     }
 }
 

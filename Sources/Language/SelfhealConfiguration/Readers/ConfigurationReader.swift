@@ -57,6 +57,7 @@ struct ConfigurationReader {
         // An invalid channel still counts as defined, so that it is reported only once.
         let written = root["notifications"]?["channels"]?.mapping?.map(\.key.text) ?? []
         let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut).sorted()
+        site.channels = self.withDelivery(site.channels, from: root["notifications"]?["channels"], names: names)
         let reachable = Reachable(people: site.people, channels: names)
         var load = LoadSections()
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])

@@ -14,18 +14,9 @@ extension Daemon {
     private static let auditStepPause = Duration.milliseconds(50)
 
     func publishAuditCheckpoints() async {
-        // A checkpoint that did not reach every channel is sent again, unless a newer one replaces it.
-        var unpublished: String?
         while !Task.isCancelled {
             do {
-                unpublished = try await self.engine.signAuditCheckpoint() ?? unpublished
-                if let note = unpublished {
-                    let failures = try await self.engine.publish(checkpoint: note)
-                    for failure in failures {
-                        self.log(.error, "audit", "an audit checkpoint was not delivered to \(failure)")
-                    }
-                    unpublished = failures.isEmpty ? nil : note
-                }
+                try await self.engine.signAuditCheckpoint()
             } catch  where !Task.isCancelled {
                 self.log(.error, "audit", "cannot sign the audit log: \(EngineError(describing: error))")
             } catch {

@@ -3,6 +3,7 @@
 
 import Logging
 import Monitoring
+import Outbox
 import RunPlan
 import RunPorts
 import RunVocabulary
@@ -32,7 +33,11 @@ extension Daemon {
             }
             work.addTask { await self.accept(runRequests) }
         case .answer(let alerts, let text): work.addTask { await self.answer { try await $0.answer(alerts, text) } }
-        case .notify(let notice): work.addTask { await self.notify(notice) }
+        case .notify(let notice):
+            work.addTask {
+                await self.notify(notice)
+                await self.resolveIfOver(notice)
+            }
         case .note(let note):
             self.log(note)
             self.metrics.noted(note)
@@ -41,6 +46,11 @@ extension Daemon {
                 work.addTask { _ = await self.engine.notifyTriggerCleared(run, what: what) }
             case .withdrawn(let run, let reason): work.addTask { await self.withdraw(run, because: reason) }
             case .expired(let alerts, _, _): work.addTask { await self.answer { try await $0.expire(alerts) } }
+            case .notificationSuppressed(let notice) where notice.severity == .critical:
+                work.addTask { await self.queue(notice, as: .suppressed) }
+            case .notificationSuppressed(let notice): work.addTask { await self.resolveIfOver(notice) }
+            case .thawed(let person) where self.scope == .main:
+                work.addTask { await self.resolve(DaemonProblem.inventoryLoss, "\(person) lifted the freeze.") }
             default: break
             }
         case .decided(let decision):
@@ -106,14 +116,29 @@ extension Daemon {
         await self.deliver(notice)
     }
 
-    /// Sends operators a notice that has already been logged.
+    /// Logs and counts a notice that was queued together with its cause.
+    func logQueued(_ notice: MonitorNotice) {
+        self.log(notice)
+        self.metrics.notified()
+    }
+
+    /// Queues a notice that has already been logged.
     func deliver(_ notice: MonitorNotice) async {
         self.metrics.notified()
-        let channels = self.engine.configuration.watch.channels
+        await self.queue(notice, as: .daemon)
+    }
+
+    private func queue(_ notice: MonitorNotice, as origin: OutboxRow.Origin) async {
         var notice = notice
         notice.message = self.labelled(notice.message)
-        let failures = await self.engine.announce(notice, on: channels)
-        self.record(failures)
-        self.report(failures, of: "A notification from the daemon", on: "daemon", runbook: notice.runbook)
+        notice.incident = notice.incident.map(self.incident)
+        await self.engine.announce(notice, as: origin, cluster: self.scope.home)
+    }
+
+    /// Resolves the connectivity problem after the notice that it is over, which would otherwise reopen it.
+    private func resolveIfOver(_ notice: MonitorNotice) async {
+        if notice.incident == MonitorNotice.connectivity, notice.severity == .info {
+            await self.resolve(MonitorNotice.connectivity, notice.message)
+        }
     }
 }

@@ -29,6 +29,7 @@ extension Daemon {
     private func sweep() async {
         var count = 0
         do {
+            try await self.engine.pruneOutbox()
             for _ in 0..<Self.stepLimit where !Task.isCancelled {
                 let slice = try await self.engine.pruneSomeRuns()
                 count += slice.forgotten.count

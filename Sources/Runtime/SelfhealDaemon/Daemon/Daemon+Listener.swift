@@ -86,6 +86,7 @@ extension Daemon {
             opened = .now
             self.daemonHealth.update { $0.listenerProblem = nil }
             self.log(.warning, "listening", "listening again on \(listener.address), port \(port)")
+            await self.resolve(DaemonProblem.listener, "The daemon receives alerts again.")
         }
         await listener.server.stop()
     }
@@ -106,7 +107,14 @@ extension Daemon {
                 if !hasNotified {
                     hasNotified = true
                     let text = "The daemon cannot receive alerts: \(error). It keeps retrying."
-                    await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text))
+                    await self.notify(
+                        MonitorNotice(
+                            severity: .critical,
+                            runbook: nil,
+                            message: text,
+                            incident: DaemonProblem.listener
+                        )
+                    )
                 }
             }
         }

@@ -22,9 +22,4 @@ extension Daemon {
             return nil
         }
     }
-
-    static func notice(of freeze: Freeze) -> MonitorNotice {
-        let text = "All automation is frozen: \(freeze.because). Run 'selfheal unfreeze' to lift the freeze."
-        return MonitorNotice(severity: .critical, runbook: nil, message: text)
-    }
 }

@@ -48,15 +48,18 @@ extension Daemon {
         let names = runbooks.map(\.plan.runbook).filter { seen.insert($0).inserted }.joined(separator: ", ")
         self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
         if let loss {
-            Task { await self.notify(Self.notice(of: loss)) }
+            self.logQueued(loss.inventoryLossNotice)
         }
+        await self.resolve(DaemonProblem.configuration, "The configuration was reloaded.")
     }
 
     private func keep(_ reason: String) async {
         let text = "The changed configuration is invalid, so the previous one stays in use: \(reason)"
         await self.engine.recordRefusedConfiguration(because: reason)
         self.log(.error, "configuration_kept", text)
-        await self.deliver(MonitorNotice(severity: .critical, runbook: nil, message: text))
+        await self.deliver(
+            MonitorNotice(severity: .critical, runbook: nil, message: text, incident: DaemonProblem.configuration)
+        )
     }
 
     /// Gives one monitor its part of the engine's new configuration.

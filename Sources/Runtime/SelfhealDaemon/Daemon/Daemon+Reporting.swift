@@ -3,6 +3,7 @@
 
 import Logging
 import Monitoring
+import Outbox
 import RunCore
 import RunVocabulary
 import SelfhealConfiguration
@@ -61,15 +62,13 @@ extension Daemon {
         self.report(deliveries, of: what, on: notice.isApprovalRequest ? notice.text : run.text, runbook: runbook)
     }
 
-    /// Sends a report; its own failures are only recorded, so that reports cannot cause each other.
+    /// Queues a report for the daemon's channels, except for those that have just failed.
     func send(_ notice: MonitorNotice, avoiding failed: [String]) async {
-        let channels = self.engine.configuration.watch.channels.filter { !failed.contains($0) }
-        guard !channels.isEmpty else {
+        guard self.engine.configuration.watch.channels.contains(where: { !failed.contains($0) }) else {
             return
         }
-        self.log(notice)
-        self.metrics.notified()
-        self.record(await self.engine.announce(notice, on: channels))
+        self.logQueued(notice)
+        await self.engine.announce(notice, as: .report, cluster: self.scope.home, avoiding: failed)
     }
 }
 

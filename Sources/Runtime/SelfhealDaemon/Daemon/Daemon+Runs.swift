@@ -47,7 +47,7 @@ extension Daemon {
                 )
             }
             await self.ended(run, of: name, outcome)
-            await self.reportFailure(of: run, name, observer)
+            self.logFailure(observer)
         } catch  where !isFounded.load(ordering: .relaxed) {
             let reason = EngineError(describing: error).message
             self.log(
@@ -80,9 +80,7 @@ extension Daemon {
                 waitsForLock: self.waits(of: run)
             )
             await self.ended(run, of: runbook, outcome)
-            if manualRuns == nil {
-                await self.reportFailure(of: run, runbook, observer)
-            }
+            self.logFailure(observer)
             return .success(outcome)
         } catch {
             let reason = EngineError(describing: error)
@@ -91,23 +89,19 @@ extension Daemon {
         }
     }
 
-    /// Notifies `watch.channels` of an unattended run that did not begin, or that failed without notifying anyone.
-    private func reportFailure(of run: RunID, _ runbook: String, _ observer: GateWatcher) async {
-        let message: String
-        if let reason = observer.refusal {
-            message = "Run \(run) of '\(runbook)' did not start, and no action was taken: \(reason)"
-        } else if let (outcome, reason) = observer.unreportedFailure {
-            let why = reason.isEmpty ? "" : ": \(reason)"
-            message = "Run \(run) of '\(runbook)' \(outcome.rawValue)\(why). For details: selfheal show \(run)"
-        } else {
-            return
+    /// Logs the notice of an unattended run that did not begin, or that failed without notifying anyone.
+    private func logFailure(_ observer: GateWatcher) {
+        if let notice = observer.failureNotice {
+            self.logQueued(notice)
         }
-        await self.notify(MonitorNotice(severity: .critical, runbook: runbook, message: message))
     }
 
     private func observer(of run: RunID, _ runbook: String) -> GateWatcher {
         self.metrics.expectRuns(of: runbook, cluster: self.label)
         return GateWatcher(
+            run: run,
+            runbook: runbook,
+            labelled: { self.labelled($0) },
             base: self.dependencies.observer(run),
             metrics: self.metrics,
             changed: self.waits(of: run),
@@ -150,7 +144,8 @@ extension Daemon {
             MonitorNotice(
                 severity: .critical,
                 runbook: nil,
-                message: "Run \(run) was interrupted and needs an operator: \(reason.message)"
+                message: "Run \(run) was interrupted and needs an operator: \(reason.message)",
+                incident: run.text
             )
         )
     }

@@ -11,7 +11,7 @@ import SelfhealEngine
 /// The store accepts no writes until it is reopened, so the daemon could monitor but never act.
 extension Daemon {
     /// The time allowed for notifying operators before the daemon exits.
-    private static let exitNoticeTimeout = Duration.seconds(20)
+    private static let exitNoticeTimeout = Milliseconds.seconds(20)
 
     /// Returns whether the store has failed.
     ///
@@ -23,12 +23,8 @@ extension Daemon {
         self.daemonHealth.update { $0.failure = reason }
         let text = "The daemon is exiting, because it cannot write to the store: \(reason)"
         self.log(.error, "store", text)
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text)) }
-            group.addTask { try? await Task.sleep(for: Self.exitNoticeTimeout, clock: .continuous) }
-            await group.next()
-            group.cancelAll()
-        }
+        await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text))
+        await self.engine.finishDeliveries(within: Self.exitNoticeTimeout)
         self.dependencies.giveUp(reason)
         return true
     }

@@ -200,10 +200,12 @@ package struct Daemon: Sendable {
         }
         let whole = self.unlabelled
         let listener = try await whole.openListener(self.httpRoutes)
+        self.engine.startDelivery { whole.observe($0) }
         await withDiscardingTaskGroup { work in
             if let loss {
-                work.addTask { await whole.notify(Self.notice(of: loss)) }
+                whole.logQueued(loss.inventoryLossNotice)
             }
+            work.addTask { await whole.resolveAtStart() }
             work.addTask { await whole.beat() }
             work.addTask { await whole.pruneOldRuns() }
             work.addTask { await whole.publishAuditCheckpoints() }

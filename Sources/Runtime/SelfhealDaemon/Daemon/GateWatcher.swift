@@ -1,14 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
 import RunVocabulary
+import SelfhealEngine
 import Synchronization
 
 /// Observes a run for the daemon: its waits for operators at gates or in doubt, any refusal to start, and its metrics.
-final class GateWatcher: RunObserver {
+final class GateWatcher: RunObserver, RunNoticeSource {
     private struct Lane: Hashable {
         let step: StepKey
         let target: NodeName?
@@ -19,12 +21,15 @@ final class GateWatcher: RunObserver {
         var doubts: Set<Lane> = []
         /// The mutating actions in progress.
         var acts: [EffectID: Action] = [:]
-        var refusal: String?
         /// Whether a `notify` step has delivered a notice since the last step that did any work.
         var hasNotified = false
-        var failure: (outcome: RunOutcome, reason: String)?
+        var failureNotice: MonitorNotice?
     }
 
+    private let run: RunID
+    private let runbook: String
+    /// Returns a message with the cluster's name in front, if there are several.
+    private let labelled: @Sendable (String) -> String
     private let base: any RunObserver
     private let metrics: DaemonMetrics
     private let changed: @Sendable (Bool) -> Void
@@ -34,12 +39,18 @@ final class GateWatcher: RunObserver {
     private let state = Mutex(State())
 
     init(
+        run: RunID,
+        runbook: String,
+        labelled: @escaping @Sendable (String) -> String,
         base: any RunObserver,
         metrics: DaemonMetrics,
         changed: @escaping @Sendable (Bool) -> Void,
         doubted: @escaping @Sendable () -> Void,
         delivered: @escaping @Sendable (NoticeID, [Delivery]) -> Void
     ) {
+        self.run = run
+        self.runbook = runbook
+        self.labelled = labelled
         self.delivered = delivered
         self.doubted = doubted
         self.base = base
@@ -47,25 +58,54 @@ final class GateWatcher: RunObserver {
         self.changed = changed
     }
 
-    /// The reason that the run never started, in which case none of its steps could notify operators.
-    var refusal: String? {
-        self.state.withLock { $0.refusal }
+    /// The notice that was stored with the run's refusal or failure, if any.
+    var failureNotice: MonitorNotice? {
+        self.state.withLock { $0.failureNotice }
     }
 
-    /// The ending of a run that failed or escalated, unless its last action was a successful `notify`.
-    var unreportedFailure: (outcome: RunOutcome, reason: String)? {
-        self.state.withLock { $0.hasNotified ? nil : $0.failure }
+    /// Returns the notice of a run that is refused, or that fails or escalates other than after a delivered `notify`.
+    func notice(after event: RunEvent, causing effects: [RunEffect]) -> MonitorNotice? {
+        var notice = self.state.withLock { state -> MonitorNotice? in
+            guard let message = self.failure(after: event, causing: effects, hasNotified: &state.hasNotified) else {
+                return nil
+            }
+            state.failureNotice = MonitorNotice(
+                severity: .critical,
+                runbook: self.runbook,
+                message: "Run \(self.run) of '\(self.runbook)' \(message)",
+                incident: self.run.text
+            )
+            return state.failureNotice
+        }
+        if let message = notice?.message {
+            notice?.message = self.labelled(message)
+        }
+        return notice
+    }
+
+    private func failure(after event: RunEvent, causing effects: [RunEffect], hasNotified: inout Bool) -> String? {
+        if case .refused(let reason, _) = event {
+            return "did not start, and no action was taken: \(reason)"
+        }
+        if case .notified(let notice, let deliveries, _) = event, !notice.isApprovalRequest {
+            hasNotified = deliveries.contains { $0.failure == nil }
+        }
+        for effect in effects {
+            switch effect {
+            case .note(.entered(_, let verb, _)) where verb != "finish": hasNotified = false
+            case .note(.left(_, let outcome, _)) where outcome == .timedOut: hasNotified = false
+            case .finish(let outcome, let reason) where !hasNotified && [.failed, .escalated].contains(outcome):
+                let why = reason.isEmpty ? "" : ": \(reason)"
+                return "\(outcome.rawValue)\(why). For details: selfheal show \(self.run)"
+            default: break
+            }
+        }
+        return nil
     }
 
     func happened(_ event: RunEvent, in run: RunID) {
         if case .notified(let notice, let deliveries, _) = event {
-            if !notice.isApprovalRequest {
-                self.state.withLock { $0.hasNotified = deliveries.contains { $0.failure == nil } }
-            }
             self.delivered(notice, deliveries)
-        }
-        if case .refused(let reason, _) = event {
-            self.state.withLock { $0.refusal = reason }
         }
         if case .ended(let effect, let report, _) = event {
             let act = self.state.withLock { $0.acts.removeValue(forKey: effect) }
@@ -89,10 +129,6 @@ final class GateWatcher: RunObserver {
             if self.state.withLock({ $0.doubts.contains(lane) }) {
                 self.change { _ = $0.doubts.remove(lane) }
             }
-        case .note(.entered(_, let verb, _)) where verb != "finish": self.state.withLock { $0.hasNotified = false }
-        case .note(.left(_, let outcome, _)) where outcome == .timedOut: self.state.withLock { $0.hasNotified = false }
-        case .finish(let outcome, let reason) where outcome == .failed || outcome == .escalated:
-            self.state.withLock { $0.failure = (outcome, reason) }
         case .act(let act) where act.effectClass.isMutating:
             self.state.withLock { $0.acts[act.effect] = act }
             self.metrics.attempted(act.effectClass, on: act.target)

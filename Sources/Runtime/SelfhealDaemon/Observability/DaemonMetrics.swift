@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Glibc
 import Monitoring
 import RunCore
@@ -91,7 +92,10 @@ package final class DaemonMetrics: Sendable {
         case expired
     }
 
+    private typealias Page = MetricsPage
+
     private let state = Mutex(State())
+    let deliveries = DeliveryMetrics()
 
     package init(inventory: Inventory) {
         self.watch(inventory)
@@ -234,6 +238,7 @@ package final class DaemonMetrics: Sendable {
         var lastRound: Double?
         /// Whether each cluster is frozen; empty if there is only one.
         var clusters: [(name: String, isFrozen: Bool)] = []
+        var channels: [ChannelHealth] = []
     }
 
     func text(_ moment: Moment) -> String {
@@ -293,6 +298,7 @@ package final class DaemonMetrics: Sendable {
         )
         page.one("kafka_healing_memory_usage_bytes", "gauge", "The daemon's memory usage.", Self.memory())
         Self.others(state, moment, &page)
+        self.deliveries.write(moment.channels, to: &page)
         return page.text
     }
 
@@ -396,58 +402,5 @@ package final class DaemonMetrics: Sendable {
         let text = String(decoding: line.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
         let words = text.split(separator: " ")
         return words.count > 1 ? (Double(words[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0
-    }
-}
-
-/// A page of Prometheus' text format.
-private struct Page {
-    /// The cluster of each node, which is added to the labels of the node's samples.
-    private let clusters: [String: String]
-    private(set) var text = ""
-
-    init(clusters: [String: String]) {
-        self.clusters = clusters
-    }
-
-    mutating func begin(_ name: String, _ type: String, _ help: String) {
-        self.text += "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n"
-    }
-
-    mutating func sample(_ name: String, _ labels: [(String, String)], _ value: Double) {
-        self.text += name
-        if !labels.isEmpty {
-            self.text += "{"
-            for (index, label) in labels.enumerated() {
-                self.text += "\(index == 0 ? "" : ",")\(label.0)=\"\(Self.escaped(label.1))\""
-            }
-            if labels[0].0 == "node_id", let cluster = self.clusters[labels[0].1] {
-                self.text += ",cluster=\"\(Self.escaped(cluster))\""
-            }
-            self.text += "}"
-        }
-        self.text += " \(Self.number(value))\n"
-    }
-
-    mutating func one(_ name: String, _ type: String, _ help: String, _ value: Double) {
-        self.begin(name, type, help)
-        self.sample(name, [], value)
-    }
-
-    static func number(_ value: Double) -> String {
-        value == value.rounded() && abs(value) < 1e15 ? "\(Int64(value))" : "\(value)"
-    }
-
-    private static func escaped(_ text: String) -> String {
-        guard text.utf8.contains(where: { $0 == 92 || $0 == 34 || $0 == 10 }) else {
-            return text
-        }
-        return text.reduce(into: "") { result, character in
-            switch character {
-            case "\\": result += "\\\\"
-            case "\"": result += "\\\""
-            case "\n": result += "\\n"
-            default: result.append(character)
-            }
-        }
     }
 }

@@ -83,7 +83,8 @@ struct HTTPRoutes: Sendable {
                 isFrozen: readings.allSatisfy(\.isFrozen),
                 heartbeat: Double(readings.map(\.handled.milliseconds).min() ?? 0) / 1_000,
                 lastRound: clusters.compactMap(\.1.lastRound).min().map { Double($0.milliseconds) / 1_000 },
-                clusters: clusters.compactMap { monitor, reading in monitor.label.map { ($0, reading.isFrozen) } }
+                clusters: clusters.compactMap { monitor, reading in monitor.label.map { ($0, reading.isFrozen) } },
+                channels: (try? await self.engine.channelHealth()) ?? []
             )
         )
         return HTTPAnswer(200, text, contentType: "text/plain; version=0.0.4; charset=utf-8")

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import AuditLog
+import Outbox
 import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
@@ -13,7 +14,7 @@ extension AuditTrail {
     /// Signs the log if it has new records besides checkpoints, and returns the note.
     ///
     /// The tree continues from the last checkpoint, so a record that was changed since then is not signed again.
-    func signCheckpoint() async throws -> String? {
+    func signCheckpoint(notifying changes: (_ note: String) throws -> OutboxChanges) async throws -> String? {
         var tree = try await self.store.value(for: StateKeys.auditTree) ?? MerkleTree()
         var hasNews = false
         while case let rows = try await self.store.auditRows(.after(Int64(tree.size))), !rows.isEmpty {
@@ -31,7 +32,7 @@ extension AuditTrail {
         }
         let note = try self.policy.keys.signer().sign(tree)
         let row = try AuditEvent(.checkpoint, at: self.now, ["note": note]).row()
-        try await self.store.set(StateKeys.auditTree, to: tree, audit: [row])
+        try await self.store.set(StateKeys.auditTree, to: tree, audit: [row], outbox: changes(note))
         return note
     }
 

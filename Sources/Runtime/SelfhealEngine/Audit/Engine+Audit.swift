@@ -3,7 +3,7 @@
 
 package import AuditLog
 package import ControlAPI
-import Notifications
+import Outbox
 import RunCore
 import RunPlan
 import RunStorage
@@ -70,25 +70,28 @@ extension Engine {
         await self.auditTrail.record(AuditEvent(.configurationRefused, at: self.clock.now, ["reason": reason]))
     }
 
-    /// Signs the audit log if it has new records, and returns the checkpoint.
-    package func signAuditCheckpoint() async throws -> String? {
-        try await self.auditTrail.signCheckpoint()
-    }
-
-    /// Sends a checkpoint to `security.audit.channels`, and returns a message for each channel that failed.
-    package func publish(checkpoint note: String) async throws -> [String] {
-        let policy = self.auditTrail.policy
-        let announcement = ChannelNotifier.Announcement(
-            id: "audit-\(ContentDigest(of: note.utf8).short)",
-            runbook: "audit",
-            title: "Selfheal audit checkpoint",
-            severity: .info,
-            message: "\(note)\nKey: \(try policy.keys.signer().key.text)"
-        )
-        return await self.messenger.announce(announcement, on: policy.settings.channels, at: self.clock.now).compactMap
-        { delivery in
-            delivery.failure.map { "channel '\(delivery.channel)': \($0)" }
+    /// Signs the audit log if it has new records, and queues the checkpoint for `security.audit.channels`.
+    ///
+    /// A checkpoint replaces an earlier one that has not been delivered.
+    package func signAuditCheckpoint() async throws {
+        let (policy, now) = (self.auditTrail.policy, self.clock.now)
+        var changes = OutboxChanges()
+        _ = try await self.auditTrail.signCheckpoint { note in
+            let message = OutboxMessage(
+                id: "audit-\(ContentDigest(of: note.utf8).short)",
+                incident: "audit",
+                runbook: "audit",
+                title: "Selfheal audit checkpoint",
+                severity: .info,
+                text: "\(note)\nKey: \(try policy.keys.signer().key.text)",
+                at: now
+            )
+            changes.added = policy.settings.channels.map {
+                OutboxRow(message, to: $0, origin: .audit, escalation: "audit checkpoint")
+            }
+            return changes
         }
+        self.outbox.didStore(changes)
     }
 
     /// Prunes a bounded part of the expired audit records, and returns whether there were any.

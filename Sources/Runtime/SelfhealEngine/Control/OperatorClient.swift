@@ -193,7 +193,9 @@ package struct OperatorClient: Sendable {
                     try await operatorService.perform(
                         request,
                         as: principal,
-                        on: StoredRun(id: run, store: store, audit: audit)
+                        on: StoredRun(id: run, store: store, audit: audit) {
+                            RunNotices(binding: $0, configuration: { self.configuration }, dispatcher: nil)
+                        }
                     )
                 }
             }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Monitoring
+import Outbox
 import RunPlan
 import RunStorage
 import RunVocabulary
@@ -14,7 +15,7 @@ import SystemIO
 extension Engine {
     /// Freezes everything if many nodes have disappeared since the last check, until an operator lifts the freeze.
     ///
-    /// - Returns: The new freeze, if any. An existing freeze gets both reasons.
+    /// - Returns: The new freeze, if any. An existing freeze gets both reasons. Its notice has been queued.
     package func compareNodes() async throws -> Freeze? {
         let configuration = self.configuration
         // A node that has moved to another cluster is not lost.
@@ -41,7 +42,18 @@ extension Engine {
             try await self.freezes.keep(new, by: Self.daemonName)
             freeze = new
         }
-        try await self.store.set(key, to: now)
+        let rows = freeze.map { self.configuration.rows(of: $0.inventoryLossNotice, at: self.clock.now) }
+        let changes = OutboxChanges(added: rows ?? [])
+        try await self.store.set(key, to: now, outbox: changes)
+        self.outbox.didStore(changes)
         return freeze
+    }
+}
+
+extension Freeze {
+    /// The notice of a freeze that lost nodes have caused.
+    package var inventoryLossNotice: MonitorNotice {
+        let text = "All automation is frozen: \(self.because). Run 'selfheal unfreeze' to lift the freeze."
+        return MonitorNotice(severity: .critical, runbook: nil, message: text, incident: DaemonProblem.inventoryLoss)
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import AuditLog
+import Outbox
 package import RunCore
 package import RunPlan
 package import RunPorts
@@ -36,11 +37,19 @@ package struct StoreLog: RunLog {
     private let store: any Store
     private let audit: AuditTrail?
     private let founding: NewRun?
+    private var notices: RunNotices?
 
     package init(store: any Store, audit: AuditTrail? = nil, founding: NewRun? = nil) {
         self.audit = audit
         self.store = store
         self.founding = founding
+    }
+
+    /// Returns a log that also stores the notifications that the events cause.
+    func notifying(_ notices: RunNotices?) -> StoreLog {
+        var log = self
+        log.notices = notices
+        return log
     }
 
     package func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
@@ -49,7 +58,7 @@ package struct StoreLog: RunLog {
 
     /// Writes the events in as few calls as the journal's limits allow.
     ///
-    /// They become durable in order, each with its audit records, and the update with the last.
+    /// They become durable in order, each with its audit records and notifications, and the update with the last.
     ///
     /// One event can begin a thousand effects. None is sent before all records are durable, so a crash between two
     /// calls leaves only effects that have begun or have yet to begin.
@@ -65,6 +74,7 @@ package struct StoreLog: RunLog {
         var records: [JournalRecord] = []
         records.reserveCapacity(min(events.count, JournalLimits.recordsPerAppend))
         var audited: [AuditEvent] = []
+        var outbox = OutboxChanges()
         var actions: [EffectID: Action] = [:]
         for (event, effects) in zip(events, effects) {
             for case .act(let action) in effects {
@@ -73,8 +83,8 @@ package struct StoreLog: RunLog {
             let record = event.record
             bytes += record.body.count
             if records.count == JournalLimits.recordsPerAppend || bytes > JournalLimits.bytesPerAppend {
-                try await self.write(records, nil, audited)
-                audited = []
+                try await self.write(records, nil, audited, outbox)
+                (audited, outbox) = ([], OutboxChanges())
                 records.removeAll(keepingCapacity: true)
                 bytes = record.body.count
             }
@@ -88,15 +98,23 @@ package struct StoreLog: RunLog {
                 )
             )
             audited += AuditEvent.all(of: event, causing: effects, actions: actions, in: run)
+            self.notices?.add(event, causing: effects, to: &outbox)
             next += 1
         }
-        try await self.write(records, update.map { RunUpdate($0, of: run) }, audited)
+        try await self.write(records, update.map { RunUpdate($0, of: run) }, audited, outbox)
     }
 
-    private func write(_ records: [JournalRecord], _ update: RunUpdate?, _ audited: [AuditEvent]) async throws {
+    private func write(
+        _ records: [JournalRecord],
+        _ update: RunUpdate?,
+        _ audited: [AuditEvent],
+        _ outbox: OutboxChanges
+    ) async throws {
         let audit = try self.audit?.rows(audited) ?? []
         guard let founding, records.first?.sequence == 1 else {
-            return try await self.store.append(records, runUpdate: update, audit: audit)
+            try await self.store.append(records, runUpdate: update, audit: audit, outbox: outbox)
+            self.notices?.dispatcher?.didStore(outbox)
+            return
         }
         var row = founding.row
         if let update {
@@ -109,8 +127,10 @@ package struct StoreLog: RunLog {
             first: records,
             answering: founding.alert,
             settings: founding.settings,
-            audit: founding.audit + audit
+            audit: founding.audit + audit,
+            outbox: outbox
         )
+        self.notices?.dispatcher?.didStore(outbox)
         founding.isDone()
     }
 }

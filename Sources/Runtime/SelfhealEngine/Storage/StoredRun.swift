@@ -13,9 +13,12 @@ package struct StoredRun: ReachableRun {
     package let id: RunID
     private let store: any Store
     private let audit: AuditTrail?
+    private let notices: (@Sendable (RunBinding) -> RunNotices)?
 
-    /// Creates a run; `audit` is needed only to submit events.
-    init(id: RunID, store: any Store, audit: AuditTrail? = nil) {
+    /// Creates a run; `audit` and `notices` are needed only to submit events.
+    init(id: RunID, store: any Store, audit: AuditTrail? = nil, notices: (@Sendable (RunBinding) -> RunNotices)? = nil)
+    {
+        self.notices = notices
         self.audit = audit
         self.id = id
         self.store = store
@@ -60,7 +63,7 @@ package struct StoredRun: ReachableRun {
         }
         var copy = machine
         let effects = try copy.handle(event)
-        let log = StoreLog(store: self.store, audit: self.audit)
+        let log = StoreLog(store: self.store, audit: self.audit).notifying(self.notices?(machine.binding))
         try await log.append(
             [event],
             causing: [effects],

@@ -1,0 +1,44 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+extension OutboxChanges {
+    /// Copies an incident's follow-ups to the channels and recipients of its earlier rows.
+    ///
+    /// A follow-up is copied again if a fallback gets an earlier message late, so that no alert stays open.
+    ///
+    /// - Parameters:
+    ///   - rows: The rows of one incident, oldest first.
+    ///   - channels: The channels that take follow-ups.
+    ///   - now: The current time.
+    package mutating func addressFollowUps(in rows: [OutboxRow], to channels: Set<String>, at now: Instant) {
+        let messages = rows.filter { !$0.message.kind.isFollowUp && channels.contains($0.channel) }
+        var lastResolved: Instant?
+        for var followUp in rows where followUp.channel.isEmpty {
+            let earlier = messages.filter { row in
+                row.dueAt <= followUp.dueAt && lastResolved.map { row.dueAt > $0 } ?? true
+                    && (followUp.state == .pending || row.fallbackOf != nil && row.state == .pending)
+            }
+            var seen: Set<[String]> = []
+            for row in earlier.reversed() where seen.insert([row.channel] + row.recipients).inserted {
+                var copy = OutboxRow(
+                    followUp.message,
+                    to: row.channel,
+                    origin: .followUp,
+                    cluster: followUp.cluster,
+                    recipients: row.recipients
+                )
+                copy.id += " after \(row.number)"
+                self.added.append(copy)
+            }
+            if followUp.message.kind == .resolved {
+                lastResolved = followUp.dueAt
+            }
+            if followUp.state == .pending {
+                (followUp.state, followUp.endedAt) = (.addressed, now)
+                self.updated.append(followUp)
+            }
+        }
+    }
+}

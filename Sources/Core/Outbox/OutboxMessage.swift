@@ -1,0 +1,87 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+/// The stored content of a notification, which contains no secrets and no channel settings.
+package struct OutboxMessage: Hashable, Sendable, Codable {
+    package enum Kind: String, Hashable, Sendable, Codable {
+        case message = "message"
+        case approvalRequest = "approval_request"
+        case approvalClosed = "approval_closed"
+        case runHealed = "run_healed"
+        /// The run has ended, and the problem may remain.
+        case runEnded = "run_ended"
+        case resolved = "resolved"
+
+        /// Whether the message only updates earlier messages of its incident.
+        package var isFollowUp: Bool { self != .message && self != .approvalRequest }
+    }
+
+    /// The value of `run` in a message that concerns no run.
+    package static let noRun = "none"
+
+    /// The id that receivers see, which is the same in every attempt and on every channel.
+    package var id: String
+    package var kind = Kind.message
+    /// The run's id, or a stable key for a problem of the daemon.
+    package var incident: String
+    package var run = Self.noRun
+    package var runbook: String
+    package var title: String
+    package var severity: Severity
+    package var text: String
+    package var at: Instant
+    package var step: String?
+    /// The name of the run's cluster.
+    package var cluster: String?
+    package var requestedBy: String?
+    package var link: String?
+    /// The digest that a vote on an approval request must carry.
+    package var digest: String?
+    /// Whether the approver must choose values.
+    package var hasInputs = false
+
+    package init(
+        id: String,
+        incident: String,
+        runbook: String,
+        title: String,
+        severity: Severity,
+        text: String,
+        at: Instant
+    ) {
+        self.id = id
+        self.incident = incident
+        self.runbook = runbook
+        self.title = title
+        self.severity = severity
+        self.text = String(decoding: text.utf8.prefix(OutboxLimits.textBytes), as: UTF8.self)
+        self.at = at
+    }
+
+    /// The start of the text as one line, for lists and summaries.
+    package func headline(bytes limit: Int) -> String {
+        let start = String(decoding: self.text.utf8.prefix(limit), as: UTF8.self)
+        return start.split(whereSeparator: \.isNewline).joined(separator: " ")
+            + (self.text.utf8.count > limit ? "…" : "")
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case id = "id"
+        case kind = "kind"
+        case incident = "incident"
+        case run = "run"
+        case runbook = "runbook"
+        case title = "title"
+        case severity = "severity"
+        case text = "text"
+        case at = "at"
+        case step = "step"
+        case cluster = "cluster"
+        case requestedBy = "requested_by"
+        case link = "link"
+        case digest = "digest"
+        case hasInputs = "has_inputs"
+    }
+}
