@@ -59,6 +59,7 @@ struct ConfigurationReader {
         let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut.map(\.name)).sorted()
         reader.section("security") { security, _ in site.oidc = self.oidc(&security) }
         let reachable = Reachable(people: site.possibleApprovers, channels: names)
+        site.channels = self.withDelivery(site.channels, from: root["notifications"]?["channels"], names: names)
         var load = LoadSections()
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
         reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
