@@ -187,9 +187,9 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests",
-                "HostCommands", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox", "Probes",
-                "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage",
+                "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
+                "HTTPRequests", "HostCommands", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox",
+                "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage",
                 "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient",
                 "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]

@@ -32,7 +32,7 @@ struct Selfheal: AsyncParsableCommand {
             CommandGroup(
                 name: "Operator",
                 subcommands: [
-                    Approve.self, Deny.self, Cancel.self, Settle.self, KafkaCommand.self, TokenCommand.self,
+                    Approve.self, Deny.self, Acknowledge.self, Cancel.self, Settle.self, KafkaCommand.self, TokenCommand.self,
                     LoginLink.self, AuditCommand.self,
                 ]
             ),

@@ -17,6 +17,7 @@ package struct AuditEvent: Sendable {
         case runEnded = "run.ended"
         case approvalRequested = "approval.requested"
         case approvalVote = "approval.vote"
+        case escalationAcknowledged = "escalation.acknowledged"
         case commandBegan = "command.began"
         case commandEnded = "command.ended"
         case commandSettled = "command.settled"

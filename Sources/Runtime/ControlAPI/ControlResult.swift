@@ -11,6 +11,7 @@ package enum ControlResult: Hashable, Sendable {
     case denied(by: PersonName, step: StepKey)
     /// The run is being cancelled, and these commands are being stopped.
     case cancelling(RunID, commands: [String])
+    case acknowledged(RunID, wasPaging: Bool)
     case settled(step: StepKey, happened: Bool)
     case frozen
     case frozenCluster(String)
@@ -33,6 +34,8 @@ package enum ControlResult: Hashable, Sendable {
         case .cancelling(let run, []): "run \(run) is being cancelled; no command is running"
         case .cancelling(let run, let commands):
             "run \(run) is being cancelled; stopping: \(commands.joined(separator: ", "))"
+        case .acknowledged(let run, true): "acknowledged: the remaining pages of run \(run) are cancelled"
+        case .acknowledged(let run, false): "run \(run) has no pending pages"
         case .settled(let step, let happened):
             "'\(step)' is settled: the command \(happened ? "happened" : "did not happen")"
         case .frozen: "frozen: triggers and commands that change anything are blocked until 'selfheal unfreeze'"

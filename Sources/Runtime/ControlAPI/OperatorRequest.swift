@@ -16,6 +16,8 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
         inputs: [String: String] = [:]
     )
     case cancel(run: String, because: String)
+    /// Stops the pages of escalation policies, without voting.
+    case acknowledge(run: String, because: String)
     case settle(run: String, step: String, target: String?, happened: Bool, because: String)
 
     package enum VoteDecision: String, Hashable, Sendable, Codable {
@@ -25,7 +27,7 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
 
     package var run: String {
         switch self {
-        case .question(let run, _), .vote(let run, _, _, _, _, _, _), .cancel(let run, _), .settle(let run, _, _, _, _):
+        case .question(let run, _), .vote(let run, _, _, _, _, _, _), .cancel(let run, _), .acknowledge(let run, _), .settle(let run, _, _, _, _):
             run
         }
     }

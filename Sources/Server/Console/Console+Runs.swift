@@ -5,7 +5,7 @@ import ControlAPI
 import HTTPService
 import RunVocabulary
 
-/// The list of runs, a run's page, cancelling and settling.
+/// The list of runs, a run's page, acknowledging, cancelling and settling.
 extension Console {
     private static let stateFilters = [
         "unfinished", "waiting_for_approval", "in_doubt", "succeeded", "not_needed", "failed", "escalated", "cancelled",
@@ -58,6 +58,7 @@ extension Console {
             "later": end == run.timelineLength ? nil : end,
             "graph": GraphLayout(graph, states: Self.stepStates(of: run)).fields,
             "mayCancel": run.summary.outcome == nil && principal.may(.cancel, on: runbook),
+            "isPaging": run.isPaging, "mayAcknowledge": principal.may(.approve, on: runbook),
             "maySettle": principal.may(.settle, on: runbook),
         ]
         return visit.page(
@@ -89,6 +90,12 @@ extension Console {
             "lastLine": output.split(whereSeparator: \.isNewline).last?.printable,
             "stdout": command.stdout.printableLines, "stderr": command.stderr.printableLines,
         ]
+    }
+
+    func acknowledge(_ visit: Visit) async throws -> HTTPAnswer {
+        let request = OperatorRequest.acknowledge(run: visit[path: "run"], because: "")
+        _ = try await self.control.perform(request, as: visit.principal)
+        return visit.redirect(to: "runs/\(request.run.percentEncoded)?done=acknowledged")
     }
 
     func cancel(_ visit: Visit) async throws -> HTTPAnswer {

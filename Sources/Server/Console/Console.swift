@@ -64,6 +64,7 @@ package struct Console: Sendable {
             Route("GET", "/runs/{run}", .permission(.read)) { try await self.runPage($0) },
             Route("GET", "/runs/{run}/approval", .permission(.read)) { try await self.approvalPage($0) },
             Route("POST", "/runs/{run}/vote", .permission(.approve)) { try await self.vote($0) },
+            Route("POST", "/runs/{run}/ack", .permission(.approve)) { try await self.acknowledge($0) },
             Route("POST", "/runs/{run}/cancel", .permission(.cancel)) { try await self.cancel($0) },
             Route("POST", "/runs/{run}/settle", .permission(.settle)) { try await self.settle($0) },
             Route("GET", "/runbooks", .permission(.read)) { try await self.runbookList($0) },

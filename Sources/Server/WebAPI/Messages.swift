@@ -72,6 +72,19 @@ package struct CancelBody: Hashable, Sendable, Codable {
     }
 }
 
+/// An acknowledgement, which stops a run's pages.
+package struct AcknowledgeBody: Hashable, Sendable, Codable {
+    package var reason: String?
+
+    package init(reason: String? = nil) {
+        self.reason = reason
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case reason = "reason"
+    }
+}
+
 /// The result of a command that is in doubt.
 package struct SettleBody: Hashable, Sendable, Codable {
     package var step: String

@@ -159,6 +159,10 @@ extension WebAPI {
                 (call, body: VoteBody) in
                 try await self.confirm(body.request(.denied, in: call[path: "run"]), call)
             },
+            .post("/runs/{run}/ack", "acknowledge", "Stops the run's pages, without voting.", rule: .permission(.approve)) {
+                (call, body: AcknowledgeBody) in
+                try await self.confirm(.acknowledge(run: call[path: "run"], because: body.reason ?? ""), call)
+            },
             .post("/runs/{run}/cancel", "cancelRun", "Cancels a run.", rule: .permission(.cancel)) {
                 (call, body: CancelBody) in
                 try await self.confirm(.cancel(run: call[path: "run"], because: body.reason ?? ""), call)

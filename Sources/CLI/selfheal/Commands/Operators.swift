@@ -93,6 +93,31 @@ struct Cancel: AsyncParsableCommand {
     }
 }
 
+struct Acknowledge: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ack",
+        abstract: "Stop the pages that escalation policies send about a run.",
+        discussion: "This is not a vote: an open gate still times out. A later gate or failure of the run pages again."
+    )
+
+    @Argument(help: "The run's id, or a prefix of it.")
+    var run: String
+
+    @Option(help: "The reason, which is recorded in the audit log.")
+    var reason = ""
+
+    @OptionGroup var configuration: ConfigurationOption
+
+    @OptionGroup var remote: ServerOption
+
+    func run() async throws {
+        if let client = try self.remote.client() {
+            return try await client.confirm(["runs", self.run, "ack"], AcknowledgeBody(reason: self.reason))
+        }
+        try await OperatorOptions.send(.acknowledge(run: self.run, because: self.reason), self.configuration)
+    }
+}
+
 struct Settle: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "settle",

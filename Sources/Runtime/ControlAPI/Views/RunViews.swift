@@ -122,6 +122,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var timelineLength: Int
     /// The point at which the journal contradicts the plan.
     package var problem: String?
+    /// Whether an escalation policy has pages left to send, which an acknowledgement cancels.
+    package var isPaging = false
 
     package init(
         summary: RunEntry,
@@ -164,6 +166,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case timeline = "timeline"
         case timelineLength = "timeline_length"
         case problem = "problem"
+        case isPaging = "is_paging"
     }
 }
 

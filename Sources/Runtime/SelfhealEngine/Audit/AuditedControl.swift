@@ -75,6 +75,7 @@ extension OperatorRequest: AuditedRequest {
         case .question: "show question"
         case .vote(_, _, let decision, _, _, _, _): decision == .granted ? "approve" : "deny"
         case .cancel: "cancel"
+        case .acknowledge: "ack"
         case .settle: "settle"
         }
     }

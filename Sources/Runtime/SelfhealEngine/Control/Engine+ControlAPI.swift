@@ -36,9 +36,16 @@ extension Engine: ControlAPI {
         }
     }
 
+    var pendingPages: PendingPages {
+        PendingPages(audit: self.auditTrail, dispatcher: self.outbox)
+    }
+
     private func apply(_ request: OperatorRequest, as principal: Principal, to run: RunID) async throws -> ControlResult
     {
-        let operators = OperatorService(configuration: try await self.configurationWithGroups())
+        let operators = OperatorService(
+            configuration: try await self.configurationWithGroups(),
+            acknowledge: self.pendingPages.acknowledge
+        )
         do {
             return try await operators.perform(request, as: principal, on: self.reach(run))
         } catch let error as StoreError where error.isSequenceConflict {

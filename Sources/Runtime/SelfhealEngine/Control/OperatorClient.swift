@@ -187,7 +187,8 @@ package struct OperatorClient: Sendable {
             let run = RunID(try await store.findRun(request.run).id)
             let audit = try AuditTrail(store: store, configuration: self.configuration)
             let operatorService = OperatorService(
-                configuration: try await CredentialService(audit: audit).addingGroups(to: self.configuration)
+                configuration: try await CredentialService(audit: audit).addingGroups(to: self.configuration),
+                acknowledge: PendingPages(audit: audit, dispatcher: nil).acknowledge
             )
             let principal = self.configuration.localPrincipal
             var answer = try await OperatorAnswer {

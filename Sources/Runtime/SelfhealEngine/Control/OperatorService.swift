@@ -31,9 +31,14 @@ extension ReachableRun {
 /// The same rules apply in the engine, which gets the peer's user from the kernel, and in a command that opens an idle
 /// store.
 package struct OperatorService: Sendable {
-    private let configuration: SelfhealConfiguration
+    /// Cancels the pages of a run for a person and a reason, and returns whether there were any.
+    package typealias Acknowledge = @Sendable (RunID, PersonName, String) async throws -> Bool
 
-    package init(configuration: SelfhealConfiguration) {
+    private let configuration: SelfhealConfiguration
+    private let acknowledge: Acknowledge
+
+    package init(configuration: SelfhealConfiguration, acknowledge: @escaping Acknowledge) {
+        self.acknowledge = acknowledge
         self.configuration = configuration
     }
 
@@ -70,6 +75,10 @@ package struct OperatorService: Sendable {
         case .cancel(_, let because):
             try principal.requireOperator()
             return try await self.cancel(run, by: principal.name, because: because)
+        case .acknowledge(_, let because):
+            try principal.requireOperator()
+            let wasPaging = try await self.acknowledge(run.id, principal.name, because)
+            return .acknowledged(run.id, wasPaging: wasPaging)
         case .settle(_, let step, let target, let happened, let because):
             try principal.requireListed()
             let settlement = Settlement(
@@ -235,7 +244,7 @@ extension OperatorRequest {
     fileprivate var action: Permission.Action {
         switch self {
         case .question: .read
-        case .vote: .approve
+        case .vote, .acknowledge: .approve
         case .cancel: .cancel
         case .settle: .settle
         }

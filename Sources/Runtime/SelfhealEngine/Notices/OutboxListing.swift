@@ -41,8 +41,9 @@ package struct OutboxListing: Sendable {
         self.rows.flatMap { row -> [String] in
             let attempts = row.attempts.counted("attempt")
             let expiry = self.expiry(of: row).map { ", expires \(Self.text($0))" } ?? ""
+            let receiver = ([row.channel] + row.recipients).joined(separator: " ")
             let head =
-                "\(row.state.rawValue)  \(row.channel)  \(row.message.id)  due \(Self.text(row.dueAt)), \(attempts)\(expiry)"
+                "\(row.state.rawValue)  \(receiver)  \(row.message.id)  due \(Self.text(row.dueAt)), \(attempts)\(expiry)"
             let details = [
                 row.message.headline(bytes: Self.headlineBytes), Self.problem(of: row).map { "error: \($0)" },
             ]
@@ -56,6 +57,7 @@ package struct OutboxListing: Sendable {
             self.rows.map { row in
                 .object([
                     JSONMember("id", .string(row.message.id)), JSONMember("channel", .string(row.channel)),
+                    JSONMember("recipients", .array(row.recipients.map { .string($0) })),
                     JSONMember("state", .string(row.state.rawValue)),
                     JSONMember("incident", .string(row.message.incident)),
                     JSONMember("kind", .string(row.message.kind.rawValue)),

@@ -38,6 +38,7 @@ struct RunNotices: Sendable {
             changes.added += self.configuration().rows(of: notice, at: moment, cluster: self.binding.inventory.home)
         }
         for effect in effects {
+            defer { self.escalate(effect, at: moment, &changes) }
             switch effect {
             case .notify(let notice): self.add(self.message(notice, at: moment), to: notice.channels, &changes)
             case .openGate(let gate):

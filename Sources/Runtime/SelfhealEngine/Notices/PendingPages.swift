@@ -1,0 +1,33 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import AuditLog
+import Outbox
+import RunStorage
+import RunVocabulary
+import SystemIO
+
+/// The pages of escalation policies that have not been sent yet.
+struct PendingPages: Sendable {
+    let audit: AuditTrail
+    /// `nil` if no engine is running.
+    let dispatcher: OutboxDispatcher?
+
+    func exist(for run: RunID) async throws -> Bool {
+        try await self.audit.store.outbox(.escalation(run.text)).contains { $0.state == .pending }
+    }
+
+    /// Cancels the pages of a run in one transaction with the audit record, and returns whether there were any.
+    @Sendable func acknowledge(_ run: RunID, by person: PersonName, because reason: String) async throws -> Bool {
+        guard try await self.exist(for: run) else {
+            return false
+        }
+        let now = SystemWallClock().now
+        var changes = OutboxChanges()
+        changes.cancel(run.text, at: now)
+        let event = AuditEvent(.escalationAcknowledged, at: now, by: person.text, run: run.text, ["reason": reason])
+        try await self.audit.store.appendAudit(self.audit.rows([event]), with: nil, outbox: changes)
+        self.dispatcher?.didStore(changes)
+        return true
+    }
+}

@@ -1,0 +1,91 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import RunVocabulary
+import TestSupport
+import Testing
+
+/// Pages people through a real daemon and a real mail server.
+@Suite struct EscalationTests {
+    private static func site(_ sink: MailSink, levels: String) throws -> Site {
+        try Site(
+            """
+            people:
+              - { name: ada, roles: [sre], email: ada@example.com, unix_user: \(NSUserName()) }
+              - { name: lin, roles: [sre], email: lin@example.com }
+              - { name: oli, roles: [starter], email: oli@example.com }
+              - { name: vic, roles: [viewer], email: vic@example.com }
+            \(Site.permissions)
+            notifications:
+              smtp: { server: "smtp://127.0.0.1:\(sink.port)", from: selfheal@example.com, to: [team@example.com] }
+              escalation: { policies: { sre: { levels: \(levels) } } }
+            """
+        )
+    }
+
+    /// Returns the recipients of the pages that the store still holds.
+    private static func pending(in site: Site) async throws -> [String] {
+        let listing = try await site.project.run("notify", "queue", "--format", "json")
+        let rows = try #require(try JSON(parsing: listing.output).arrayValue, "\(listing)")
+        return rows.filter { $0["state"] == "pending" }
+            .compactMap { $0["recipients"]?[0]?.stringValue }.sorted()
+    }
+
+    @Test func `a gate pages level by level, across a crash, until its approvers have voted`() async throws {
+        let sink = try MailSink()
+        defer { sink.stop() }
+        let levels = "[{ to: approvers }, { after: 2s, to: 'person:vic' }, { after: 20m, to: [approvers, 'person:oli'] }]"
+        let site = try Self.site(sink, levels: levels)
+        var daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (run, digest) = try await site.runAtGate()
+        let first = [try sink.next(), try sink.next()]
+        #expect(first.flatMap(\.to).sorted() == ["ada@example.com", "lin@example.com"])
+        #expect(first[0].body.contains("selfheal approve \(run)") && first[0].body.contains("selfheal ack \(run)"))
+        daemon.signal(SIGKILL)
+        _ = try await daemon.end()
+        daemon = try await site.serve()
+        // A page that was in flight at the crash may arrive again, with the same id.
+        var mail = try sink.next()
+        while mail.to != ["vic@example.com"] {
+            #expect(first.map { $0.header("Message-ID") }.contains(mail.header("Message-ID")))
+            mail = try sink.next()
+        }
+        let later = { try await Self.pending(in: site).filter { $0 != "vic@example.com" } }
+        #expect(try await later() == ["ada@example.com", "lin@example.com", "oli@example.com"])
+        let vote: JSON = ["digest": .string(digest)]
+        #expect(try await site.call("/runs/\(run)/approve", vote, as: site.token(for: "lin")).status == 200)
+        #expect(try await later() == ["ada@example.com", "oli@example.com"])
+        #expect(try await site.project.run("approve", run).status == 0)
+        #expect(try await later() == [])
+    }
+
+    @Test func `an acknowledgement stops the pages, and a later failure starts them again`() async throws {
+        let sink = try MailSink()
+        defer { sink.stop() }
+        let site = try Self.site(sink, levels: "[{ to: 'person:vic' }, { after: 20m, to: 'person:oli' }]")
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (run, _) = try await site.runAtGate()
+        _ = try sink.next()
+        let lin = try await site.token(for: "lin")
+        #expect(try await site.call("/runs/\(run)", as: lin).json["is_paging"] == true)
+        #expect(try await site.remote("ack", run, as: site.token(for: "oli")).status == 1)
+        #expect(try await site.remote("ack", run, "--reason", "on it", as: lin).status == 0)
+        let detail = try await site.call("/runs/\(run)", as: lin).json
+        #expect(detail["is_paging"] == false && detail["gates"]?.arrayValue?.count == 1)
+
+        #expect(try await site.project.run("deny", run).status == 0)
+        let failure = try sink.next()
+        #expect(failure.to == ["vic@example.com"] && failure.body.contains("denied by ada"))
+        #expect(try await site.page("/runs/\(run)", nil, as: site.signIn("lin")).html.contains("id=\"acknowledge\""))
+        daemon.signal(SIGTERM)
+        _ = try await daemon.end()
+        #expect(try await Self.pending(in: site).contains("oli@example.com"))
+        #expect(try await site.project.run("ack", run).status == 0)
+        #expect(try await Self.pending(in: site) == [])
+        let records = try await site.project.run("audit", "export").output.split(separator: "\n")
+        #expect(records.count { $0.contains("escalation.acknowledged") } == 2)
+    }
+}
