@@ -174,6 +174,10 @@ let package = Package(
             ]
         ),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
+        module(
+            "Runtime/SlackApprovals",
+            ["ControlAPI", "CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "SystemIO", "WebSocketClient"]
+        ),
         module("Runtime/RunStorage", ["RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
@@ -193,7 +197,7 @@ let package = Package(
             [
                 "Console", "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan",
                 "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
-                "SystemIO", "WebAPI",
+                "SlackApprovals", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -209,6 +213,10 @@ let package = Package(
         module(
             "Adapters/Notifications",
             ["Crypto", "CurlTransfer", "RunCore", "RunPlan", "RunPorts", "RunVocabulary"]
+        ),
+        module(
+            "Adapters/WebSocketClient",
+            ["Crypto", "NIOCore", "NIOPosix", "NIOSSL", "NIOWebSocket", "RunVocabulary"]
         ),
         module("Adapters/Commands/CommandReceipts"),
         module(
@@ -318,7 +326,7 @@ let package = Package(
         executable("Fuzzing/RunbookFuzzer", ["HostileCorpus"]),
 
         // Tests. Those that depend on `selfheal` run the program.
-        module("Tests/Support/TestSupport", ["LabBrokers", "RunbookSource"]),
+        module("Tests/Support/TestSupport", ["Crypto", "LabBrokers", "RunVocabulary", "RunbookSource"]),
         module(
             "Tests/Support/RunTestSupport",
             ["RunCore", "RunPlan", "RunPorts", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
@@ -385,7 +393,10 @@ let package = Package(
                 "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration",
             ]
         ),
-        tests("NotificationsTests", ["CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "TestSupport"]),
+        tests(
+            "NotificationsTests",
+            ["CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "TestSupport", "WebSocketClient"]
+        ),
         tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "TestSupport"]),
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
         tests("ProbeKafkaTests", ["LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),

@@ -82,9 +82,9 @@ import Testing
         #expect(mail.defects == [])
         #expect(
             mail.headers.map { $0[0] } == [
-                "From", "To", "Subject", "Date", "Message-ID", "References", "X-Selfheal-Notice", "X-Selfheal-Run",
+                "From", "To", "Subject", "Date", "Message-ID", "References", "In-Reply-To", "X-Selfheal-Notice",
+                "X-Selfheal-Run",
                 "X-Selfheal-Severity", "Importance", "Auto-Submitted", "MIME-Version", "Content-Type",
-                "Content-Transfer-Encoding",
             ]
         )
         #expect(mail.header("Message-ID")?.contains("\n") == false)
@@ -329,7 +329,7 @@ import Testing
             "c": .smtp(
                 .init(server: "smtp://mail.example.org", from: "e@example.org", to: ["a@example.org", "x\r\ny"])
             ),
-            "d": .smtp(.init(server: "smtp://mail.example.org", from: "e@example.org", to: [])),
+            "d": .smtp(.init(server: "smtp://mail.example.org", from: "e@example.org", to: [""])),
             "e": .smtp(
                 .init(
                     server: "smtp://mail.example.org",

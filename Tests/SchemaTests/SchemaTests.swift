@@ -109,7 +109,7 @@ import Testing
         "{ cluster: { nodes: [{ host: a }] }, notifications: { channels: { a: { kind: slack } } } }",
         "{ cluster: { nodes: [{ host: a }] }, notifications: { channels: { a: { kind: console, path: b } } } }",
         "{ cluster: { nodes: [{ host: a }] }, notifications: { smtp: { host: a, from: a@b, tls: maybe, to: [a@b] } } }",
-        "{ cluster: { nodes: [{ host: a }] }, notifications: { smtp: { host: a, from: a@b } } }",
+        "{ cluster: { nodes: [{ host: a }] }, notifications: { smtp: { host: a, to: a@b } } }",
     ])
     func `the loader refuses the configurations that the schema refuses`(text: String) throws {
         let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)

@@ -133,7 +133,7 @@ import Testing
         let loaded = Self.channel("kind: smtp")
         #expect(
             loaded.diagnostics.map(\.message) == [
-                "channel 'oncall' needs 'server'", "channel 'oncall' needs 'from'", "channel 'oncall' needs 'to'",
+                "channel 'oncall' needs 'server'", "channel 'oncall' needs 'from'",
             ]
         )
         #expect(Self.mail("host: h, user: u").diagnostics.map(\.message) == ["channel 'oncall' needs 'password'"])
@@ -155,10 +155,10 @@ import Testing
     }
 
     @Test func `an unknown kind is one error`() {
-        let loaded = Self.channel("kind: ❶pagerduty❶, routing_key: x")
-        let kinds = ["smtp", "webhook", "slack", "file", "console"]
+        let loaded = Self.channel("kind: ❶pigeon❶, routing_key: x")
+        let kinds = ["smtp", "webhook", "slack", "file", "console", "pagerduty", "sms", "teams"]
         #expect(
-            loaded.diagnostics == [.unknownWord("pagerduty", for: "kind", at: loaded.source["❶"], known: kinds)]
+            loaded.diagnostics == [.unknownWord("pigeon", for: "kind", at: loaded.source["❶"], known: kinds)]
         )
         #expect(Self.channel("path: x").diagnostics.map(\.message) == ["channel 'oncall' needs 'kind'"])
     }

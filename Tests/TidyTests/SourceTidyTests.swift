@@ -50,14 +50,16 @@ import Testing
         }
     }
 
-    @Test func `the HTTP library is imported privately by one module`() throws {
+    @Test func `the HTTP library is imported privately by the server and the WebSocket client`() throws {
         let library = /^\s*(\w+ )*import (\w+ )?(Hummingbird|NIO|HTTPTypes\b)/
         for directory in ["Sources", "Tests", "Benchmarks"] {
             for file in try Repository.swiftFiles(under: directory) {
                 for (number, line) in file.lines where line.contains("import ") && line.contains(library) {
-                    let isAtHome = file.path.hasPrefix("Sources/Server/HTTPService/")
+                    let isAtHome = ["Sources/Server/HTTPService/", "Sources/Adapters/WebSocketClient/"].contains(
+                        where: file.path.hasPrefix
+                    )
                     if !isAtHome || line.hasPrefix("package ") || line.hasPrefix("public ") {
-                        Issue.record("\(file.path):\(number): only HTTPService knows who serves")
+                        Issue.record("\(file.path):\(number): only HTTPService and WebSocketClient may import it")
                     }
                 }
             }

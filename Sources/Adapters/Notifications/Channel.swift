@@ -68,12 +68,19 @@ extension ChannelFailure {
     }
 
     /// Creates a failure from an HTTP response, or returns `nil` if the receiver accepted the notice.
-    init?(_ response: HTTPResponse, from host: String, secrets: [Secret<String>], at unixSeconds: Int64) {
+    init?(
+        _ response: HTTPResponse,
+        from host: String,
+        secrets: [Secret<String>],
+        at unixSeconds: Int64,
+        remedy: String? = nil
+    ) {
         guard !(200..<300).contains(response.status) else { return nil }
         let words = Self.words(of: response, without: secrets)
         let retryAfter = response.retryAfter(at: unixSeconds)
         self.init(
-            message: "\(host) responded with \(response.status)\(words); \(Self.remedy(for: response.status))",
+            message:
+                "\(host) responded with \(response.status)\(words); \(remedy ?? Self.remedy(for: response.status))",
             isRetriable: Self.isTemporary(response.status),
             retryAfter: retryAfter,
             isRateLimit: response.status == 429 || retryAfter != nil

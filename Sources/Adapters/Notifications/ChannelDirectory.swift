@@ -57,6 +57,13 @@ package struct ChannelDirectory: Sendable {
                         try WebhookChannel(webhook, transfer: transfer, unixMilliseconds: unixMilliseconds)
                     case .slack(let slack):
                         try SlackChannel(slack, transfer: transfer, unixMilliseconds: unixMilliseconds)
+                    case .slackApp(let app):
+                        try SlackAppChannel(app, transfer: transfer, unixMilliseconds: unixMilliseconds)
+                    case .pagerDuty(let pagerDuty):
+                        try PagerDutyChannel(pagerDuty, transfer: transfer, unixMilliseconds: unixMilliseconds)
+                    case .sms(let sms): try SMSChannel(sms, transfer: transfer, unixMilliseconds: unixMilliseconds)
+                    case .teams(let teams):
+                        try TeamsChannel(teams, transfer: transfer, unixMilliseconds: unixMilliseconds)
                     case .file(let path): try FileChannel(path: path)
                     case .console: try FileChannel(path: "/dev/stderr")
                     }

@@ -5,19 +5,29 @@ internal import CurlTransfer
 import RunPlan
 internal import RunVocabulary
 
-/// The receiver of a webhook or Slack channel: its URL, authentication, CA and proxy.
+/// The receiver of an HTTP channel: its URL, authentication, CA and proxy.
 struct HTTPEndpoint: Sendable {
+    /// The content of a request.
+    enum Payload {
+        case json([UInt8])
+        case form([(name: String, value: String)])
+        /// The query of a GET request.
+        case query([(name: String, value: String)])
+    }
+
     /// Shorter parts of a secret are not masked on their own, because they occur in ordinary text.
     private static let minSecretPartLength = 4
 
     private let configuration: ChannelConfiguration.Webhook
     private let transfer: CurlTransfer
     private let unixMilliseconds: @Sendable () -> Int64
+    private let otherSecrets: [Secret<String>]
 
-    /// `ownHeaders` are the lowercase names of the headers that the channel sets.
+    /// `ownHeaders` are the lowercase names of the headers that the channel sets, and `secrets` those that it sends itself.
     init(
         _ configuration: ChannelConfiguration.Webhook,
         ownHeaders: Set<String>,
+        secrets: [Secret<String>] = [],
         transfer: CurlTransfer,
         unixMilliseconds: @escaping @Sendable () -> Int64
     ) throws(ChannelProblem) {
@@ -31,10 +41,11 @@ struct HTTPEndpoint: Sendable {
             }
         }
         self.configuration = configuration
+        self.otherSecrets = secrets
         self.transfer = transfer
         self.unixMilliseconds = unixMilliseconds
         do throws(TransferError) {
-            try self.request([], headers: [], timeout: .seconds(1)).check()
+            try self.request(.json([]), timeout: .seconds(1)).check()
         } catch {
             throw ChannelProblem(error.message)
         }
@@ -44,20 +55,38 @@ struct HTTPEndpoint: Sendable {
 
     /// Posts JSON, and throws unless the receiver accepts it.
     func post(_ body: [UInt8], headers: [HTTPHeader] = [], timeout: Duration) async throws(ChannelFailure) {
-        let request = self.request(body, headers: headers, timeout: timeout)
-        let response: HTTPResponse
-        do throws(TransferError) {
-            response = try await self.transfer.perform(request)
-        } catch {
-            throw ChannelFailure(error)
-        }
-        if let failure = ChannelFailure(response, from: request.origin, secrets: self.secrets, at: self.unixSeconds) {
+        let response = try await self.perform(.json(body), headers: headers, timeout: timeout)
+        if let failure = self.failure(response) {
             throw failure
         }
     }
 
+    /// Sends a request to the URL with `path` appended, and returns the response whatever its status.
+    func perform(
+        _ payload: Payload,
+        path: String = "",
+        headers: [HTTPHeader] = [],
+        timeout: Duration
+    ) async throws(ChannelFailure) -> HTTPResponse {
+        do throws(TransferError) {
+            return try await self.transfer.perform(
+                self.request(payload, path: path, headers: headers, timeout: timeout)
+            )
+        } catch {
+            throw ChannelFailure(error)
+        }
+    }
+
+    /// Returns the failure that a response reports, with the secrets masked, or `nil` for a success.
+    func failure(_ response: HTTPResponse, remedy: String? = nil) -> ChannelFailure? {
+        ChannelFailure(response, from: self.origin, secrets: self.secrets, at: self.unixSeconds, remedy: remedy)
+    }
+
+    /// The scheme, host and port, which are not secret.
+    var origin: String { self.request(.json([]), timeout: .seconds(1)).origin }
+
     func check(timeout: Duration) async -> ChannelCheck {
-        let request = self.request([], headers: [], timeout: timeout)
+        let request = self.request(.json([]), timeout: timeout)
         do throws(TransferError) {
             let isEncrypted = request.origin.hasPrefix("https:")
             if let status = try await self.transfer.connect(for: request) {
@@ -80,12 +109,40 @@ struct HTTPEndpoint: Sendable {
         return self.configuration.headers + [.init("Authorization", Secret("Basic \(token)"))]
     }
 
-    private func request(_ body: [UInt8], headers: [HTTPHeader], timeout: Duration) -> HTTPRequest {
-        HTTPRequest(
-            method: "POST",
-            url: self.configuration.url.reveal(),
-            headers: [HTTPHeader("Content-Type", "application/json; charset=utf-8")] + headers
-                + self.authenticationHeaders.map { HTTPHeader($0.name, $0.value.reveal()) },
+    private static func encoded(_ fields: [(name: String, value: String)]) -> String {
+        fields.map { "\(self.percentEncoded($0.name))=\(self.percentEncoded($0.value))" }.joined(separator: "&")
+    }
+
+    private static func percentEncoded(_ text: String) -> String {
+        text.utf8.map { byte in
+            let character = Character(Unicode.Scalar(byte))
+            let isPlain = character.isASCII && (character.isLetter || character.isNumber || "-_.~".contains(character))
+            return isPlain ? String(character) : "%" + String(decoding: MailText.hexadecimal(byte), as: UTF8.self)
+        }.joined()
+    }
+
+    private func request(
+        _ payload: Payload,
+        path: String = "",
+        headers: [HTTPHeader] = [],
+        timeout: Duration
+    ) -> HTTPRequest {
+        var url = self.configuration.url.reveal()
+        url = path.isEmpty ? url : (url.hasSuffix("/") ? url : url + "/") + path
+        var (headers, body) = (headers, [UInt8]?.none)
+        switch payload {
+        case .json(let bytes):
+            headers.insert(HTTPHeader("Content-Type", "application/json; charset=utf-8"), at: 0)
+            body = bytes
+        case .form(let fields):
+            headers.insert(HTTPHeader("Content-Type", "application/x-www-form-urlencoded"), at: 0)
+            body = Array(Self.encoded(fields).utf8)
+        case .query(let fields): url += (url.contains("?") ? "&" : "?") + Self.encoded(fields)
+        }
+        return HTTPRequest(
+            method: body == nil ? "GET" : "POST",
+            url: url,
+            headers: headers + self.authenticationHeaders.map { HTTPHeader($0.name, $0.value.reveal()) },
             body: body,
             timeout: timeout,
             connectTimeout: timeout,
@@ -109,6 +166,8 @@ struct HTTPEndpoint: Sendable {
             }
         }
         let password = [self.configuration.credentials?.password.reveal()].compactMap { $0 }
+        let others = self.otherSecrets.flatMap { [$0.reveal(), Self.percentEncoded($0.reveal())] }
+        parts += others
         return (urls + values + password + parts.filter { $0.count >= Self.minSecretPartLength }).map { Secret($0) }
     }
 }

@@ -9,7 +9,6 @@ internal import RunVocabulary
 struct MailChannel: Channel {
     private let configuration: ChannelConfiguration.SMTP
     private let sender: MailAddress
-    private let recipients: [MailAddress]
     private let transfer: CurlTransfer
 
     /// Checks everything that can be known before the first mail.
@@ -26,10 +25,9 @@ struct MailChannel: Channel {
         }
         self.configuration = configuration
         self.sender = sender
-        self.recipients = recipients
         self.transfer = transfer
         do throws(TransferError) {
-            try self.envelope(message: [], to: recipients, timeout: .seconds(1)).check()
+            try self.envelope(message: [], to: [sender] + recipients, timeout: .seconds(1)).check()
         } catch {
             throw ChannelProblem(error.message)
         }
@@ -43,7 +41,12 @@ struct MailChannel: Channel {
             let envelope = self.envelope(message: message.bytes, to: recipients, timeout: timeout)
             refused = try await self.transfer.send(envelope).refusedRecipients
         } catch {
-            throw ChannelFailure(error)
+            var failure = ChannelFailure(error)
+            if !notice.recipients.isEmpty {
+                let addresses = recipients.map(\.address).joined(separator: ", ")
+                failure.message = "\(addresses.shortened(to: 500)): \(failure.message)"
+            }
+            throw failure
         }
         let (deferred, unknown) = (refused.filter(\.isTemporary), refused.filter { !$0.isTemporary })
         let remark = unknown.isEmpty ? nil : Self.text(of: unknown)
@@ -59,8 +62,7 @@ struct MailChannel: Channel {
     }
 
     private func recipients(of notice: Notice) throws(ChannelFailure) -> [MailAddress] {
-        guard !notice.recipients.isEmpty else { return self.recipients }
-        return try notice.recipients.map { text throws(ChannelFailure) in
+        try Recipients.of(notice, own: self.configuration.to, key: "to").map { text throws(ChannelFailure) in
             guard let address = MailAddress(text) else {
                 let message = "'\(SanitizedText.line(text, limit: 100))' is not an address like name@example.org"
                 throw ChannelFailure(message: message, isRetriable: false)
@@ -72,7 +74,7 @@ struct MailChannel: Channel {
     func check(timeout: Duration) async -> ChannelCheck {
         let server = self.configuration.server
         do throws(TransferError) {
-            let envelope = self.envelope(message: [], to: self.recipients, timeout: timeout)
+            let envelope = self.envelope(message: [], to: [self.sender], timeout: timeout)
             let isLoggedIn = try await self.transfer.logIn(envelope)
             guard isLoggedIn || self.configuration.credentials == nil else {
                 return .undetermined("\(server) answers but offers no login, so user and password were not checked")

@@ -11,8 +11,9 @@ struct MailMessage: Hashable, Sendable {
     let bytes: [UInt8]
 
     init(_ notice: Notice, from sender: MailAddress, to recipients: [MailAddress]) {
-        let (noticeID, runID) = (notice.id, notice.incident)
-        let notice = notice.sanitized
+        let (noticeID, incident) = (notice.id, notice.incident)
+        let summary = NoticeSummary(notice)
+        let notice = summary.notice
         let severity = notice.severity.rawValue
         var head = "From: \(sender.headerText)\r\n"
         head += "To: \(recipients.map(\.headerText).joined(separator: ",\r\n "))\r\n"
@@ -20,7 +21,8 @@ struct MailMessage: Hashable, Sendable {
         head += "Date: \(CivilDateTime(unixMilliseconds: notice.unixMilliseconds).rfc5322)\r\n"
         head += "Message-ID: <\(Self.identifier("notice", noticeID))@\(sender.domain)>\r\n"
         // All notices of a run reference one root id, so that mail clients thread them. No message has that id.
-        head += "References: <\(Self.identifier("run", runID))@\(sender.domain)>\r\n"
+        let root = "<\(Self.identifier("run", incident))@\(sender.domain)>"
+        head += "References: \(root)\r\nIn-Reply-To: \(root)\r\n"
         head += MailText.header("X-Selfheal-Notice", notice.id)
         head += MailText.header("X-Selfheal-Run", notice.run)
         head += "X-Selfheal-Severity: \(severity)\r\n"
@@ -28,9 +30,42 @@ struct MailMessage: Hashable, Sendable {
         // Suppress out-of-office replies (RFC 3834).
         head += "Auto-Submitted: auto-generated\r\n"
         head += "MIME-Version: 1.0\r\n"
-        head += "Content-Type: text/plain; charset=utf-8\r\n"
-        head += "Content-Transfer-Encoding: quoted-printable\r\n\r\n"
-        self.bytes = Array(head.utf8) + MailText.quotedPrintable(notice.plainText)
+        head += "Content-Type: multipart/alternative; boundary=\"\(Self.boundary)\"\r\n\r\n"
+        self.bytes =
+            Array(head.utf8) + Self.part("plain", Self.plainText(summary)) + Self.part("html", Self.html(summary))
+            + Array("--\(Self.boundary)--\r\n".utf8)
+    }
+
+    /// The boundary between the parts, which cannot occur in them because quoted-printable never yields `=_`.
+    private static let boundary = "=_selfheal"
+
+    private static func part(_ subtype: String, _ text: String) -> [UInt8] {
+        let head = "Content-Type: text/\(subtype); charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n"
+        return Array("--\(self.boundary)\r\n\(head)".utf8) + MailText.quotedPrintable(text) + Array("\r\n".utf8)
+    }
+
+    private static func plainText(_ summary: NoticeSummary) -> String {
+        let text = summary.notice.plainText
+        guard let link = summary.link else { return text }
+        guard case .approvalRequest = summary.notice.kind else { return "\(text)\n\n\(link.label): \(link.url)" }
+        return "Approve or reject: \(link.url)\n\n\(text)"
+    }
+
+    private static func html(_ summary: NoticeSummary) -> String {
+        var lines = ["<!DOCTYPE html>", "<html><body style=\"font-family: sans-serif\">"]
+        lines.append("<h2>\(summary.headline.markupEscaped)</h2>")
+        if let link = summary.link {
+            lines.append("<p><a href=\"\(link.url.markupEscaped)\"><b>\(link.label)</b></a></p>")
+        }
+        lines.append(
+            "<p style=\"white-space: pre-wrap\">\(summary.body.markupEscaped.replacingBytes("\n", with: "<br>"))</p>"
+        )
+        lines += summary.commands.map { "<p><code>\($0.markupEscaped)</code></p>" }
+        let time = Notice.Fact("at", CivilDateTime(unixMilliseconds: summary.notice.unixMilliseconds).rfc3339)
+        let rows = (summary.facts + [time]).map { fact in
+            "<tr><th align=\"left\">\(fact.name.markupEscaped)</th><td>\(fact.value.markupEscaped)</td></tr>"
+        }
+        return (lines + ["<table>"] + rows + ["</table>", "</body></html>"]).joined(separator: "\n")
     }
 
     /// Returns the left part of a message id, which is unique for each `id`.

@@ -11,8 +11,12 @@ package import RunVocabulary
 package enum MessageSignature {
     /// The value of `X-Selfheal-Signature`: `v1=` and the hexadecimal HMAC of `timestamp "." body`.
     package static func header(key: Secret<String>, unixSeconds: Int64, body: [UInt8]) -> String {
-        let code = self.code(of: Array("\(unixSeconds).".utf8) + body, key: key)
-        return "v1=" + code.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        "v1=" + self.code(of: Array("\(unixSeconds).".utf8) + body, key: key)
+    }
+
+    /// The value of `X-Slack-Signature`: `v0=` and the hexadecimal HMAC of `"v0:" timestamp ":" body`.
+    package static func slackHeader(key: Secret<String>, unixSeconds: Int64, body: [UInt8]) -> String {
+        "v0=" + self.code(of: Array("v0:\(unixSeconds):".utf8) + body, key: key)
     }
 
     /// Compares a token or signature with the expected one, in a time that does not reveal where they differ.
@@ -21,7 +25,8 @@ package enum MessageSignature {
         SHA256.hash(data: Array(expected.utf8)) == SHA256.hash(data: Array(given.utf8))
     }
 
-    private static func code(of message: [UInt8], key: Secret<String>) -> HMAC<SHA256>.MAC {
+    private static func code(of message: [UInt8], key: Secret<String>) -> String {
         HMAC<SHA256>.authenticationCode(for: message, using: SymmetricKey(data: Array(key.reveal().utf8)))
+            .map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 }

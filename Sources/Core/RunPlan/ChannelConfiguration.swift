@@ -11,6 +11,11 @@ package enum ChannelConfiguration: Hashable, Sendable {
     ///
     /// It has no signing key.
     case slack(Webhook)
+    case slackApp(SlackApp)
+    case pagerDuty(PagerDuty)
+    case sms(SMS)
+    /// A workflow of Microsoft Teams, which takes Adaptive Cards.
+    case teams(Webhook)
     /// Appends one JSON line per notice to a file.
     case file(path: String)
     /// Prints the same lines to the engine's standard error.
@@ -21,9 +26,22 @@ package enum ChannelConfiguration: Hashable, Sendable {
         switch self {
         case .smtp: "smtp"
         case .webhook: "webhook"
-        case .slack: "slack"
+        case .slack, .slackApp: "slack"
+        case .pagerDuty: "pagerduty"
+        case .sms: "sms"
+        case .teams: "teams"
         case .file: "file"
         case .console: "console"
+        }
+    }
+
+    /// The channel's own recipients, or `nil` if it cannot send to chosen recipients.
+    package var recipients: [String]? {
+        switch self {
+        case .smtp(let mail): mail.to
+        case .sms(let sms): sms.to
+        case .slackApp(let app): app.channel.map { [$0] } ?? []
+        case .webhook, .slack, .pagerDuty, .teams, .file, .console: nil
         }
     }
 

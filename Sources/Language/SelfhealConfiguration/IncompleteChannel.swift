@@ -18,7 +18,9 @@ extension YAMLNode {
         var incomplete: [IncompleteChannel] = []
         self.change("notifications") { notifications in
             notifications.change("channels") { $0.removePairs(&incomplete, &expansion) { _ in true } }
-            notifications.removePairs(&incomplete, &expansion) { $0 == "smtp" }
+            notifications.removePairs(&incomplete, &expansion) { name in
+                ConfigurationReader.shortForms.contains { $0.word.rawValue == name }
+            }
         }
         return incomplete
     }

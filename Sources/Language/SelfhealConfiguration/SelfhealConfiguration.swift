@@ -188,8 +188,11 @@ package struct Person: Hashable, Sendable {
     /// The local user who acts as this person, if any.
     package var unixUser: String?
     package var roles: [String]
+    /// The id of the Slack user who acts as this person, if any.
+    package var slack: String?
 
-    package init(name: PersonName, unixUser: String? = nil, roles: [String] = []) {
+    package init(name: PersonName, unixUser: String? = nil, roles: [String] = [], slack: String? = nil) {
+        self.slack = slack
         self.name = name
         self.unixUser = unixUser
         self.roles = roles

@@ -10,6 +10,7 @@ package struct Principal: Hashable, Sendable {
         case unixUser(String)
         case token(id: String)
         case session(id: String)
+        case slack(user: String)
         case anonymous
     }
 

@@ -15,8 +15,9 @@ package final class MailSink {
         /// The raw message, after dot-unstuffing.
         package var raw: String
         package var headers: [[String]]
-        /// The decoded text.
+        /// The decoded plain text and HTML.
         package var body: String
+        package var html: String
         /// Whether the connection was encrypted, and the user who logged in.
         package var tls: Bool
         package var login: String?
@@ -109,6 +110,10 @@ package final class MailSink {
         from aiosmtpd.smtp import SMTP, AuthResult
         certificate, key, password, implicit = sys.argv[1:5]
 
+        def content(mail, subtype):
+            part = mail.get_body((subtype,))
+            return "" if part is None else part.get_content()
+
         class Handler:
             seen = set()
 
@@ -135,10 +140,10 @@ package final class MailSink {
                     "from": envelope.mail_from, "to": envelope.rcpt_tos,
                     "raw": envelope.content.decode("latin-1"),
                     "headers": [[name, str(value)] for name, value in mail.items()],
-                    "body": mail.get_content() if mail.get_content_type() == "text/plain" else "",
+                    "body": content(mail, "plain"), "html": content(mail, "html"),
                     "tls": server.transport.get_extra_info("sslcontext") is not None, "login": session.auth_data,
                     "hello": session.host_name,
-                    "defects": [type(d).__name__ for d in mail.defects],
+                    "defects": [type(d).__name__ for part in mail.walk() for d in part.defects],
                 }), flush=True)
                 return "250 2.0.0 kept as number one"
 

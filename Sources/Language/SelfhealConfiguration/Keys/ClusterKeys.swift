@@ -80,6 +80,7 @@ extension KeyTable {
             Key("name", .identifier, required: true, "The name in runbooks and the journal: person:ada."),
             Key("unix_user", .identifier, "The person's login on this machine, which is needed to vote."),
             Key("roles", .identifiers, "The roles by which runbooks ask the person: role:sre."),
+            Key("slack", .text, "The person's Slack user id, such as U024BE7LH, for buttons and direct messages."),
         ]
     )
 }

@@ -92,7 +92,9 @@ private struct EffectiveReading {
                 return .scalar(.string(origin.reference ?? ""), origin)
             }
             let isMasked = self.secretSpans.contains(scalar.span) || self.isSecret(scalar, origin, at: path)
-            return .scalar(isMasked ? .string(EffectiveConfiguration.mask) : scalar.resolved.json, origin)
+            let isPhoneNumber = scalar.text.hasPrefix("+") && ["notifications", "people"].contains(path.first)
+            let shown = isPhoneNumber ? .string(scalar.text) : scalar.resolved.json
+            return .scalar(isMasked ? .string(EffectiveConfiguration.mask) : shown, origin)
         }
     }
 
@@ -149,7 +151,7 @@ private struct EffectiveReading {
 }
 
 extension YAMLScalar.Resolved {
-    fileprivate var json: JSON {
+    var json: JSON {
         switch self {
         case .null: .null
         case .bool(let value): .bool(value)

@@ -8,12 +8,15 @@ import RunbookSource
 import RunbookYAML
 
 extension ConfigurationReader {
-    fileprivate enum KindWord: String, CaseIterable {
+    enum KindWord: String, CaseIterable {
         case smtp
         case webhook
         case slack
         case file
         case console
+        case pagerduty
+        case sms
+        case teams
     }
 
     func channels(_ node: YAMLNode) -> [Channel] {
@@ -23,18 +26,41 @@ extension ConfigurationReader {
         defer { reader.finish() }
         self.skip(UnsupportedKeys.notifications, &reader)
         var channels = reader.named("channels", "a mapping of names to channels")?.compactMap(self.channel) ?? []
-        // A top-level mail server defines a channel named "smtp".
-        if let pair = reader.pair("smtp") {
-            if channels.contains(where: { $0.name == "smtp" }) {
-                self.sink.report(.duplicateChannel("smtp", at: pair.key.span))
-            } else if var mail = MappingReader(pair.value, what: "'smtp'", keys: .mail, sink: self.sink) {
-                if let kind = self.mail(&mail) {
-                    channels.append(Channel(name: "smtp", kind: kind))
+        for (word, keys, example) in Self.shortForms {
+            guard let pair = reader.pair(word.rawValue) else { continue }
+            let (name, help) = (word.rawValue, "write \(word.rawValue): { \(example) }")
+            if channels.contains(where: { $0.name == name }) {
+                self.sink.report(.duplicateChannel(name, at: pair.key.span))
+            } else if var short = MappingReader(pair.value, what: "'\(name)'", keys: keys, sink: self.sink, help: help)
+            {
+                if let kind = self.settings(of: word, &short) {
+                    channels.append(Channel(name: name, kind: kind))
                 }
-                mail.finish()
+                short.finish()
             }
         }
         return channels
+    }
+
+    /// The keys of `notifications` that define a channel named after its kind.
+    static let shortForms: [(word: KindWord, keys: KeyTable, example: String)] = [
+        (.smtp, .mail, "server: …, from: …, to: […]"),
+        (.sms, .sms, "account_sid: …, auth_token: …, from: …, to: […]"),
+        (.pagerduty, .pagerDuty, "routing_key: \"${PAGERDUTY_ROUTING_KEY}\""),
+    ]
+
+    private func settings(of word: KindWord, _ reader: inout MappingReader) -> ChannelConfiguration? {
+        switch word {
+        case .smtp: self.mail(&reader)
+        case .webhook: self.webhook(&reader, isChat: false).map { .webhook($0) }
+        case .slack where reader.table.name == KeyTable.slackApp.name: self.slackApp(&reader)
+        case .slack: self.webhook(&reader, isChat: true).map { .slack($0) }
+        case .file: reader.requiredText("path").map { .file(path: self.directories.resolve($0)) }
+        case .console: .console
+        case .pagerduty: self.pagerDuty(&reader)
+        case .sms: self.sms(&reader)
+        case .teams: self.webhook(&reader, isChat: true).map { .teams($0) }
+        }
     }
 
     private func channel(name: Spanned<String>, node: YAMLNode) -> Channel? {
@@ -52,15 +78,8 @@ extension ConfigurationReader {
             reader.finish(reportingUnknownKeys: false)
             return nil
         }
-        reader.table = word.value.keys
-        let kind: ChannelConfiguration? =
-            switch word.value {
-            case .smtp: self.mail(&reader)
-            case .webhook: self.webhook(&reader, isSlack: false).map { .webhook($0) }
-            case .slack: self.webhook(&reader, isSlack: true).map { .slack($0) }
-            case .file: reader.requiredText("path").map { .file(path: self.directories.resolve($0)) }
-            case .console: .console
-            }
+        reader.table = word.value == .slack && Self.isSlackApp(node) ? .slackApp : word.value.keys
+        let kind = self.settings(of: word.value, &reader)
         reader.finish()
         return kind.map { Channel(name: name.value, kind: $0) }
     }
@@ -101,7 +120,7 @@ extension ConfigurationReader {
     }
 
     private func recipients(_ reader: inout MappingReader) -> [String] {
-        guard let node = reader.require("to", because: "add the recipients' addresses") else {
+        guard let node = reader.take("to") else {
             return []
         }
         let texts = reader.texts("to") ?? []
@@ -149,7 +168,7 @@ extension ConfigurationReader {
         return text.value
     }
 
-    private func credentials(_ reader: inout MappingReader) -> ChannelConfiguration.Credentials? {
+    func credentials(_ reader: inout MappingReader) -> ChannelConfiguration.Credentials? {
         let user = reader.text("user")
         let password = self.secret("password", &reader)
         switch (user, password) {
@@ -168,9 +187,18 @@ extension ConfigurationReader {
 
     // MARK: HTTP
 
-    private func webhook(_ reader: inout MappingReader, isSlack: Bool) -> ChannelConfiguration.Webhook? {
-        let url = self.webAddress(&reader, "url", isSecret: isSlack)
-        let key = isSlack ? nil : self.secret("signing_key", &reader)?.value
+    private func webhook(_ reader: inout MappingReader, isChat: Bool) -> ChannelConfiguration.Webhook? {
+        let url = self.webAddress(&reader, "url", isSecret: isChat)
+        let key = isChat ? nil : self.secret("signing_key", &reader)?.value
+        return self.endpoint(at: url, signingKey: key, &reader)
+    }
+
+    /// Reads the headers and the connection's keys.
+    func endpoint(
+        at url: Secret<String>?,
+        signingKey key: Secret<String>? = nil,
+        _ reader: inout MappingReader
+    ) -> ChannelConfiguration.Webhook? {
         let headers = (reader.named("headers", "a mapping of names to strings") ?? []).compactMap { name, node in
             self.secret(node, name.value, isSecret: Self.carriesSecret(header: name.value), reader).map {
                 ChannelConfiguration.Header(name.value, $0.value)
@@ -192,7 +220,7 @@ extension ConfigurationReader {
     }
 
     /// Reads a proxy's URL, which may hold a password; `none` becomes an empty text.
-    private func channelProxy(_ reader: inout MappingReader) -> Secret<String>? {
+    func channelProxy(_ reader: inout MappingReader) -> Secret<String>? {
         guard let text = reader.text("proxy") else {
             return nil
         }
@@ -213,7 +241,7 @@ extension ConfigurationReader {
     /// Reads a URL.
     ///
     /// Diagnostics never quote it, because it is the only secret of many receivers.
-    private func webAddress(_ reader: inout MappingReader, _ key: String, isSecret: Bool) -> Secret<String>? {
+    func webAddress(_ reader: inout MappingReader, _ key: String, isSecret: Bool) -> Secret<String>? {
         guard reader.require(key) != nil, let pair = reader.pair(key),
             let address = self.secret(pair.value, pair.key.text, isSecret: isSecret, reader)
         else {
@@ -263,11 +291,13 @@ extension KeyTable {
         [
             Key("channels", .map(channel, keys: .identifier), "The channels, by the names that runbooks use."),
             Key("smtp", .table(.mail), "A mail server, as a short form of a channel named 'smtp'."),
+            Key("sms", .table(.sms), "An SMS provider, as a short form of a channel named 'sms'."),
+            Key("pagerduty", .table(.pagerDuty), "An integration, as a short form of a channel named 'pagerduty'."),
         ] + UnsupportedKeys.entries(UnsupportedKeys.notifications)
     )
 
     private static let channel = ValueType(
-        .either(ConfigurationReader.KindWord.allCases.map(\.keys).map { keys in .table(keys) })
+        .either((ConfigurationReader.KindWord.allCases.map(\.keys) + [.slackApp]).map { keys in .table(keys) })
     )
 
     /// The keys of a channel whose kind is not known yet.
@@ -286,7 +316,7 @@ extension KeyTable {
                 "The use of STARTTLS. Defaults to 'required', or to 'opportunistic' for a server on this machine."
             ),
             Key("from", .text, required: true, aliases: ["from_email"], "The sender."),
-            Key("to", .texts, required: true, aliases: ["to_emails"], "The recipients."),
+            Key("to", .texts, aliases: ["to_emails"], "The recipients. Without them, the channel only pages people."),
             Key("hello", .text, "The name sent with EHLO. Defaults to this machine's host name."),
         ],
         rules: [.atLeastOne(["server", "host"])]
@@ -302,11 +332,18 @@ extension KeyTable {
         rules: [.exactlyOne(of: ["url", "webhook_url"])]
     )
 
-    private static let connection = KeyTable(
+    static let connection = KeyTable(
         "channel_connection",
+        including: [.route],
         [
             Key("user", .text, aliases: ["username"], "The user for SMTP or HTTP basic authentication."),
             Key("password", .text, "That user's password, as ${NAME} or ${file:PATH}."),
+        ]
+    )
+
+    static let route = KeyTable(
+        "channel_route",
+        [
             .caFile,
             Key(
                 "proxy",
@@ -336,12 +373,20 @@ extension ConfigurationReader.KindWord {
         case .file:
             self.table("Appends one JSON line per notification.", Key("path", .path, required: true, "The file."))
         case .console: self.table("Prints to the engine's standard error.")
+        case .pagerduty: self.table("Triggers and resolves alerts in PagerDuty.", including: [.pagerDuty])
+        case .sms: self.table("Sends text messages through Twilio or an HTTP gateway.", including: [.sms])
+        case .teams: self.table("Posts cards to a workflow of Microsoft Teams.", including: [.post])
         }
     }
 
-    private func table(_ description: String, including included: [KeyTable] = [], _ keys: Key...) -> KeyTable {
+    func table(
+        _ description: String,
+        name: String? = nil,
+        including included: [KeyTable] = [],
+        _ keys: Key...
+    ) -> KeyTable {
         let kind = Key("kind", .word([self.rawValue]), required: true, description)
-        return KeyTable("\(self.rawValue)_channel", including: included, [kind] + keys)
+        return KeyTable("\(name ?? self.rawValue)_channel", including: included, [kind] + keys)
     }
 }
 

@@ -158,6 +158,7 @@ struct ConfigurationReader {
         let nodes = reader.elements("people", "a list of people") ?? []
         var names: [String: SourceSpan] = [:]
         var users: [String: SourceSpan] = [:]
+        var slackUsers: [String: SourceSpan] = [:]
         return nodes.compactMap { node in
             guard var reader = MappingReader(node, what: "a person", keys: .person, sink: self.sink) else {
                 return nil
@@ -175,7 +176,10 @@ struct ConfigurationReader {
             if let user, let first = users.updateValue(user.span, forKey: user.value) {
                 self.sink.report(.sharedUnixUser(user.value, at: user.span, first: first))
             }
-            return name.map { Person(name: PersonName($0.value), unixUser: user?.value, roles: roles.map(\.value)) }
+            let slack = self.slackUser(&reader, &slackUsers)
+            return name.map {
+                Person(name: PersonName($0.value), unixUser: user?.value, roles: roles.map(\.value), slack: slack)
+            }
         }
     }
 

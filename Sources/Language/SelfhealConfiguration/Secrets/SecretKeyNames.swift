@@ -21,11 +21,17 @@ enum SecretKeyNames {
         {
             return true
         }
+        // A channel named "pagerduty" has these keys.
+        if path.first == "notifications", !path.contains("body"), !path.contains("headers"),
+            ["kind", "min_severity", "ca_file"].contains(path.last)
+        {
+            return false
+        }
         return path.contains { key in
             let key = key.lowercased()
             return self.words.contains { key.contains($0) } || key == "headers" || key == "pass"
                 || key.hasSuffix("_pass") || key.hasSuffix("_key") && !self.openKeys.contains(key)
-        } || path.first == "notifications" && path.last == "url"
+        } || path.first == "notifications" && (path.last == "url" || path.contains("body"))
     }
 
     /// Returns the file for use in messages, with every character of a secret masked.

@@ -11,6 +11,7 @@ import RunStorage
 package import RunVocabulary
 package import SelfhealConfiguration
 package import SelfhealEngine
+import SlackApprovals
 import SystemIO
 
 /// Executes the monitor's effects: probes nodes, starts and drives runs, and sends notifications.
@@ -144,6 +145,7 @@ package struct Daemon: Sendable {
     let throttle = NoticeThrottle()
     let batcher = ProbeResultBatcher()
     let answers = SharedAnswers()
+    let slackInbox = SlackInbox()
     /// The manual runs that have not started yet.
     let manualRuns = ManualRunQueue()
 
@@ -209,6 +211,7 @@ package struct Daemon: Sendable {
             work.addTask { await whole.publishAuditCheckpoints() }
             work.addTask { await whole.summarizeAnonymousAccesses() }
             work.addTask { await whole.pruneAuditLog() }
+            work.addTask { await whole.takeSlackVotes() }
             work.addTask { await self.engine.prepareLocalCommands() }
             if let listener {
                 work.addTask { await whole.keepListening(listener) }

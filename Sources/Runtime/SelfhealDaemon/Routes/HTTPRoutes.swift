@@ -52,6 +52,7 @@ struct HTTPRoutes: Sendable {
             HTTPRoute(["GET", "HEAD"], "/health") { _ in self.health() },
             HTTPRoute(["GET", "HEAD"], "/ready") { _ in self.readiness() },
             HTTPRoute(["POST"], "/webhooks/{name}") { await self.webhook($0.parameters["name"] ?? "", $0) },
+            self.slackRoute,
         ] + Self.alertPaths.map { HTTPRoute(["POST"], $0) { await self.alertmanager($0) } } + WebAPI(self.engine).routes
             + Console(self.engine) { self.settings?.publicURL }.routes
     }

@@ -150,6 +150,7 @@ extension Principal {
         case .unixUser(let name): "unix user \(name)"
         case .token(let id): "token \(id)"
         case .session(let id): "session \(id)"
+        case .slack(let user): "Slack user \(user)"
         case .anonymous: nil
         }
     }

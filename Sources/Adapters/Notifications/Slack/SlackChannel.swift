@@ -28,28 +28,17 @@ struct SlackChannel: Channel {
     }
 
     func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
-        let text = Self.escaped(notice.sanitized.plainText)
-        try await self.endpoint.post(JSON.object([JSONMember("text", .string(text))]).bytes, timeout: timeout)
+        // Slack shows the blocks, and compatible services show the text.
+        let message: JSON = [
+            "text": .string(SlackMessage.inert(notice.sanitized.plainText)),
+            "blocks": .array(SlackMessage(NoticeSummary(notice)).blocks),
+            "mrkdwn": false, "unfurl_links": false, "unfurl_media": false,
+        ]
+        try await self.endpoint.post(message.bytes, timeout: timeout)
         return (nil, nil)
     }
 
     func check(timeout: Duration) async -> ChannelCheck {
         await self.endpoint.check(timeout: timeout)
-    }
-
-    /// Escapes Slack's three control characters.
-    ///
-    /// Otherwise a text could mention the whole channel.
-    static func escaped(_ text: String) -> String {
-        var result = ""
-        for character in text.unicodeScalars {
-            switch character {
-            case "&": result += "&amp;"
-            case "<": result += "&lt;"
-            case ">": result += "&gt;"
-            default: result.unicodeScalars.append(character)
-            }
-        }
-        return result
     }
 }

@@ -1,0 +1,100 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// The parts of a notice that chat messages, pages and mail show to people.
+///
+/// Only `link` may be rendered as anything other than plain text.
+struct NoticeSummary {
+    /// The lines with which an approval request ends.
+    private static let commandPrefixes = ["To approve: ", "To deny: "]
+
+    /// The sanitized notice.
+    let notice: Notice
+    /// One line that begins with what the reader must do, or else with the severity or the outcome.
+    let headline: String
+    /// The message without the commands and the link.
+    let body: String
+    /// The commands that answer an approval request.
+    let commands: [String]
+    let link: (label: String, url: String)?
+
+    init(_ original: Notice) {
+        let notice = original.sanitized
+        var lines = notice.message.split(separator: "\n", omittingEmptySubsequences: false)
+        if let link = notice.link {
+            lines.removeAll { $0 == "In a browser: \(link)" }
+        }
+        var commands: [String] = []
+        var label = "Open in Selfheal"
+        if case .approvalRequest = notice.kind {
+            label = "Open the approval page"
+            // The question itself may contain such lines, and the engine's come last.
+            for prefix in Self.commandPrefixes {
+                if let index = lines.lastIndex(where: { $0.hasPrefix(prefix) }) {
+                    commands.append(String(lines.remove(at: index)))
+                }
+            }
+        }
+        self.notice = notice
+        self.headline = "\(Self.lead(of: notice)): \(notice.title)"
+        self.body = lines.joined(separator: "\n")
+        self.commands = commands
+        self.link = notice.link.flatMap { Self.isSafe(url: $0) ? (label, $0) : nil }
+    }
+
+    private static func lead(of notice: Notice) -> String {
+        switch (notice.kind, notice.severity) {
+        case (.approvalRequest, _): "Approve or reject"
+        case (.approvalClosed, _): "Approval closed"
+        case (.runEnded(let isHealed), _): isHealed ? "Healed" : "Ended without healing"
+        case (.resolved, _): "Resolved"
+        case (.message, .critical): "Critical"
+        case (.message, .warning): "Warning"
+        case (.message, .info): "Info"
+        }
+    }
+
+    /// Whether a URL fits into every channel's markup without escaping.
+    private static func isSafe(url: String) -> Bool {
+        (url.hasPrefix("https://") || url.hasPrefix("http://")) && url.utf8.count <= 1_000
+            && url.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && !"<>|\"".utf8.contains($0) }
+    }
+
+    /// The runbook, run and step, followed by the notice's facts.
+    var facts: [Notice.Fact] {
+        let notice = self.notice
+        let origin = [Notice.Fact("runbook", notice.runbook), Notice.Fact("run", notice.run)]
+        return origin.filter { !$0.value.isEmpty && $0.value != "none" }
+            + (notice.step.map { [Notice.Fact("step", $0)] } ?? []) + notice.facts
+    }
+
+    /// The facts as one line.
+    var context: String {
+        self.facts.map { "\($0.name): \($0.value)" }.joined(separator: " | ")
+    }
+}
+
+extension String {
+    /// Returns at most `limit` bytes of the text, ending with "..." if it was cut.
+    func shortened(to limit: Int) -> String {
+        guard self.utf8.count > limit else { return self }
+        var end = self.utf8.index(self.startIndex, offsetBy: max(0, limit - 3))
+        while end.samePosition(in: self.unicodeScalars) == nil { end = self.utf8.index(before: end) }
+        return String(self.unicodeScalars[..<end]) + "..."
+    }
+
+    /// Replaces a text by its bytes, so that a combining character after it cannot hide it.
+    func replacingBytes(_ old: String, with new: String) -> String {
+        String(decoding: Array(self.utf8).replacing(Array(old.utf8), with: Array(new.utf8)), as: UTF8.self)
+    }
+
+    /// The text with its URLs broken, for readers that turn every URL into a link.
+    var defanged: String {
+        self.replacingBytes("://", with: "[:]//").replacingBytes("www.", with: "www[.]")
+    }
+
+    /// The text with the three characters escaped that begin markup in HTML and in Slack.
+    var markupEscaped: String {
+        self.replacingBytes("&", with: "&amp;").replacingBytes("<", with: "&lt;").replacingBytes(">", with: "&gt;")
+    }
+}

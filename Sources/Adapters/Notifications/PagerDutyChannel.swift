@@ -1,0 +1,104 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CurlTransfer
+import RunPlan
+internal import RunVocabulary
+
+/// Triggers and resolves alerts through PagerDuty's Events API v2.
+///
+/// It never acknowledges an alert, because that would stop the paging before a person has seen it.
+struct PagerDutyChannel: Channel {
+    private static let summaryLimit = 1_024
+    private static let keyLimit = 255
+
+    private let configuration: ChannelConfiguration.PagerDuty
+    private let endpoint: HTTPEndpoint
+
+    /// PagerDuty accepts about 120 events a minute for one routing key.
+    var interval: Duration { .milliseconds(500) }
+    var wantsFollowUps: Bool { true }
+
+    init(
+        _ configuration: ChannelConfiguration.PagerDuty,
+        transfer: CurlTransfer,
+        unixMilliseconds: @escaping @Sendable () -> Int64
+    ) throws(ChannelProblem) {
+        self.configuration = configuration
+        self.endpoint = try HTTPEndpoint(
+            configuration.endpoint,
+            ownHeaders: [],
+            secrets: [configuration.routingKey],
+            transfer: transfer,
+            unixMilliseconds: unixMilliseconds
+        )
+    }
+
+    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+        let members: [JSONMember]
+        switch notice.kind {
+        case .message where !self.triggers(notice.severity): return (nil, nil)
+        case .message, .approvalRequest: members = Self.trigger(NoticeSummary(notice))
+        case .runEnded(isHealed: true), .resolved: members = [JSONMember("event_action", "resolve")]
+        // The problem still exists, so the alert stays open.
+        case .approvalClosed, .runEnded(isHealed: false): return (nil, nil)
+        }
+        let event = JSON.object(
+            [
+                JSONMember("routing_key", .string(self.configuration.routingKey.reveal())),
+                JSONMember("dedup_key", .string(Self.deduplicationKey(notice.incident))),
+            ] + members
+        )
+        let response = try await self.endpoint.perform(.json(event.bytes), timeout: timeout)
+        let remedy = "check that 'routing_key' is the Integration Key of an Events API v2 integration"
+        if let failure = self.endpoint.failure(response, remedy: response.status == 400 ? remedy : nil) {
+            throw failure
+        }
+        return (nil, nil)
+    }
+
+    func check(timeout: Duration) async -> ChannelCheck {
+        await self.endpoint.check(timeout: timeout)
+    }
+
+    private func triggers(_ severity: Notice.Severity) -> Bool {
+        switch self.configuration.threshold {
+        case .info: true
+        case .warning: severity != .info
+        case .critical: severity == .critical
+        }
+    }
+
+    private static func deduplicationKey(_ incident: String) -> String {
+        (1...self.keyLimit).contains(incident.utf8.count)
+            ? incident : ContentDigest(of: Array(incident.utf8)).hexadecimal
+    }
+
+    private static func trigger(_ summary: NoticeSummary) -> [JSONMember] {
+        let notice = summary.notice
+        // PagerDuty forwards the summary to phones and chats, which turn URLs into links.
+        let line = SanitizedText.line("\(summary.headline). \(summary.body)", limit: Notice.messageLimit).defanged
+        let cluster = notice.facts.first { $0.name == "cluster" && !$0.value.isEmpty }?.value
+        let details: JSON = [
+            "message": .string(([summary.body] + summary.commands).joined(separator: "\n").defanged),
+            "facts": .array(summary.facts.map { .string("\($0.name): \($0.value)".defanged) }),
+            "id": .string(notice.id),
+        ]
+        let payload: JSON = [
+            "summary": .string(line.shortened(to: self.summaryLimit)),
+            "source": .string((cluster ?? "selfheal").shortened(to: self.keyLimit)),
+            "severity": .string(notice.severity.rawValue),
+            "timestamp": .string(CivilDateTime(unixMilliseconds: notice.unixMilliseconds).rfc3339),
+            "class": .string(notice.runbook.shortened(to: self.keyLimit)),
+            "custom_details": details,
+        ]
+        var members = [
+            JSONMember("event_action", "trigger"), JSONMember("payload", payload), JSONMember("client", "Selfheal"),
+        ]
+        if let link = summary.link {
+            members.append(JSONMember("client_url", .string(link.url)))
+            members.append(JSONMember("links", [["href": .string(link.url), "text": .string(link.label)]]))
+        }
+        return members
+    }
+}

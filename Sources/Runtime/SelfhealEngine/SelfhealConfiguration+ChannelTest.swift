@@ -1,0 +1,50 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import CurlTransfer
+package import Notifications
+import RunPlan
+import RunVocabulary
+package import SelfhealConfiguration
+import SystemIO
+
+extension SelfhealConfiguration {
+    private static let testTimeout = Duration.seconds(15)
+
+    /// Sends a test message on one channel, without a store or a daemon.
+    package func sendTest(on channel: Channel, to recipients: [String]) async throws(EngineError) -> [TestDelivery] {
+        let now = SystemWallClock().now.milliseconds
+        let id = "selfheal-test-\(now)"
+        // PagerDuty gets nothing below its 'min_severity', and the test should page like a real alert.
+        let severity: Notice.Severity = if case .pagerDuty = channel.kind { .critical } else { .info }
+        let notice = Notice(
+            id: id,
+            run: "none",
+            runbook: "selfheal",
+            title: "Test of channel \(channel.name)",
+            severity: severity,
+            message: "No action is needed. \(self.localPrincipal.name) sent this with 'selfheal notify test'.",
+            facts: [Notice.Fact("cluster", self.inventory.clusterName)],
+            unixMilliseconds: now,
+            incident: id,
+            link: self.http?.publicURL,
+            recipients: recipients
+        )
+        var alone = self
+        alone.channels = [channel]
+        let transfer = CurlTransfer()
+        do throws(EngineError) {
+            let results = try await alone.directory(over: transfer).test(
+                channel.name,
+                with: notice,
+                timeout: Self.testTimeout
+            )
+            await transfer.shutdown()
+            return results
+        } catch {
+            await transfer.shutdown()
+            throw error
+        }
+    }
+}
