@@ -180,6 +180,10 @@ let package = Package(
             ]
         ),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
+        module(
+            "Runtime/SlackApprovals",
+            ["ControlAPI", "CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "SystemIO", "WebSocketClient"]
+        ),
         module("Runtime/RunStorage", ["Outbox", "RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
@@ -199,7 +203,7 @@ let package = Package(
             [
                 "Console", "ControlAPI", "Doctor", "HTTPService", "Logging", "Monitoring", "Notifications", "Outbox",
                 "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration",
-                "SelfhealEngine", "SystemIO", "WebAPI",
+                "SelfhealEngine", "SlackApprovals", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -214,6 +218,10 @@ let package = Package(
         ),
         module("Adapters/Notifications", ["Crypto", "CurlTransfer", "Outbox", "RunPlan", "RunVocabulary"]),
         module("Adapters/OIDCClient", ["CurlTransfer", "JWTKit", "RunVocabulary"]),
+        module(
+            "Adapters/WebSocketClient",
+            ["Crypto", "NIOCore", "NIOPosix", "NIOSSL", "NIOWebSocket", "RunVocabulary"]
+        ),
         module("Adapters/Commands/CommandReceipts"),
         module(
             "Adapters/Commands/HostCommands",
@@ -322,7 +330,7 @@ let package = Package(
         executable("Fuzzing/RunbookFuzzer", ["HostileCorpus"]),
 
         // Tests. Those that depend on `selfheal` run the program.
-        module("Tests/Support/TestSupport", ["LabBrokers", "RunbookSource"]),
+        module("Tests/Support/TestSupport", ["Crypto", "LabBrokers", "RunVocabulary", "RunbookSource"]),
         module(
             "Tests/Support/RunTestSupport",
             ["RunCore", "RunPlan", "RunPorts", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
@@ -392,7 +400,7 @@ let package = Package(
         tests("OutboxTests", ["Outbox", "RunVocabulary"]),
         tests(
             "NotificationsTests",
-            ["CurlTransfer", "Notifications", "Outbox", "RunPlan", "RunVocabulary", "TestSupport"]
+            ["CurlTransfer", "Notifications", "Outbox", "RunPlan", "RunVocabulary", "TestSupport", "WebSocketClient"]
         ),
         tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "TestSupport"]),
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),

@@ -83,7 +83,7 @@ import Testing
         #expect(policies.map { $0.levels.map(\.recipients) } == [[[.address(.email, "cto@example.com")]]])
         #expect(policies[0].covers(.approval, of: "multi_dc_failover") && !policies[0].covers(.failure, of: "other"))
         let lacking = Self.load("{ datacenter_failure: { sms: ['+1-555-EMERGENCY'], pagerduty: critical } }")
-        #expect(lacking.diagnostics.map(\.code.number).sorted() == [584, 584, 593])
+        #expect(lacking.diagnostics.map(\.code.number).sorted() == [551, 584, 584])
         #expect(lacking.diagnostics.last?.message.contains("'routing_key'") == true)
     }
 }

@@ -27,12 +27,14 @@ struct Selfheal: AsyncParsableCommand {
                 name: "Setup",
                 subcommands: [
                     Init.self, InventoryCommand.self, ConfigCommand.self, DoctorCommand.self, ProbeCommand.self,
+                    Notify.self,
                 ]
             ),
             CommandGroup(
                 name: "Operator",
                 subcommands: [
-                    Approve.self, Deny.self, Acknowledge.self, Cancel.self, Settle.self, KafkaCommand.self, TokenCommand.self,
+                    Approve.self, Deny.self, Acknowledge.self, Cancel.self, Settle.self, KafkaCommand.self,
+                    TokenCommand.self,
                     LoginLink.self, AuditCommand.self,
                 ]
             ),

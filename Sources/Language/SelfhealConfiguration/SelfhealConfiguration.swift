@@ -202,8 +202,11 @@ package struct Person: Hashable, Sendable {
     package var email: String?
     /// The phone number in E.164 form.
     package var phone: String?
+    /// The id of the Slack user who acts as this person, if any.
+    package var slack: String?
 
-    package init(name: PersonName, unixUser: String? = nil, roles: [String] = []) {
+    package init(name: PersonName, unixUser: String? = nil, roles: [String] = [], slack: String? = nil) {
+        self.slack = slack
         self.name = name
         self.unixUser = unixUser
         self.roles = roles

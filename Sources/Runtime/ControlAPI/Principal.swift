@@ -12,6 +12,7 @@ package struct Principal: Hashable, Sendable {
         case session(id: String)
         /// A client certificate with this subject alternative name.
         case certificate(name: String)
+        case slack(user: String)
         case anonymous
     }
 

@@ -10,14 +10,6 @@ extension Diagnostic {
         self.error(593, message, at: span, help: help)
     }
 
-    static func badPhoneNumber(_ text: String, at span: SourceSpan) -> Self {
-        self.badEscalation(
-            "'\(text)' is not a valid phone number",
-            at: span,
-            help: "write '+', the country code and the number, in digits and quotes: \"+15550100\""
-        )
-    }
-
     static func unreachableRecipient(_ name: String, at span: SourceSpan, help: String) -> Self {
         Self(code: Code(594), severity: .warning, message: "this level cannot reach \(name)", span: span, help: help)
     }

@@ -88,6 +88,7 @@ extension KeyTable {
             Key("roles", .identifiers, "The roles by which runbooks ask the person: role:sre."),
             Key("email", .text, "The mail address at which escalation policies page the person."),
             Key("phone", .text, "The number at which they page the person by SMS, such as \"+15550100\"."),
+            Key("slack", .text, "The person's Slack user id, such as U024BE7LH, for buttons and direct messages."),
         ]
     )
 }

@@ -78,7 +78,7 @@ extension ConfigurationReader {
                 isWebhook: kind == "slack" && pair.value["token"] == nil
             )
         }
-        let short = ["smtp", "sms", "pagerduty"].filter { notifications[$0] != nil }
+        let short = Self.shortForms.map(\.word.rawValue).filter { notifications[$0] != nil }
         return named + short.map { WrittenChannel(name: $0, kind: $0) }
             + self.channelsLeftOut.map { WrittenChannel(name: $0.name, kind: $0.kind) }
     }
@@ -295,23 +295,11 @@ extension ConfigurationReader {
         }
         return (medium == .email ? self.mailAddress(text) : self.phoneNumber(text)).map { .address(medium, $0) }
     }
-
-    /// Returns the number in E.164 form, without the spaces and hyphens that group its digits.
-    func phoneNumber(_ text: Spanned<String>) -> String? {
-        let number = text.value.filter { $0 != " " && $0 != "-" }
-        let digits = number.utf8.dropFirst()
-        guard number.hasPrefix("+"), (7...15).contains(digits.count), digits.allSatisfy({ (48...57).contains($0) })
-        else {
-            self.sink.report(.badPhoneNumber(text.value, at: text.span))
-            return nil
-        }
-        return number
-    }
 }
 
 extension Person {
     fileprivate var addresses: [Medium: String] {
-        [.email: self.email, .phone: self.phone].compactMapValues { $0 }
+        [.email: self.email, .phone: self.phone, .slack: self.slack].compactMapValues { $0 }
     }
 
     fileprivate func isReached(by routes: [ContactDirectory.Route]) -> Bool {

@@ -164,6 +164,7 @@ struct ConfigurationReader {
         var names: [String: SourceSpan] = [:]
         var users: [String: SourceSpan] = [:]
         var identities: [[String]: SourceSpan] = [:]
+        var slackUsers: [String: SourceSpan] = [:]
         return nodes.compactMap { node in
             guard var reader = MappingReader(node, what: "a person", keys: .person, sink: self.sink) else {
                 return nil
@@ -182,6 +183,7 @@ struct ConfigurationReader {
                 self.sink.report(.sharedUnixUser(user.value, at: user.span, first: first))
             }
             var person = Person(name: PersonName(name?.value ?? ""), unixUser: user?.value, roles: roles.map(\.value))
+            person.slack = self.slackUser(&reader, &slackUsers)
             person.email = reader.text("email").flatMap(self.mailAddress)
             person.phone = reader.text("phone").flatMap(self.phoneNumber)
             person.certificate = self.identity("certificate", reader, seen: &identities)

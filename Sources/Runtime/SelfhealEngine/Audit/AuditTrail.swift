@@ -209,6 +209,7 @@ extension Principal {
         case .token(let id): "token \(id)"
         case .session(let id): "session \(id)"
         case .certificate(let name): "certificate \(name)"
+        case .slack(let user): "Slack user \(user)"
         case .anonymous: nil
         }
     }
