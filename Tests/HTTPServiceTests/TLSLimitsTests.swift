@@ -21,9 +21,13 @@ import Testing
         (limits.idleTime, limits.requestTime, limits.answerTime) = (
             .milliseconds(100), .milliseconds(100), .milliseconds(100)
         )
-        let server = try await HTTPServer.start(address: "127.0.0.1", port: 0, limits: limits, tls: { tls }) { _ in
-            HTTPAnswer(200, "")
-        }
+        let server = try await HTTPServer.start(
+            address: "127.0.0.1",
+            port: 0,
+            limits: limits,
+            tls: { tls },
+            fallback: { _ in HTTPAnswer(200, "") }
+        )
         let client = try RawClient(port: server.port)
         client.send(start)
         let began = ContinuousClock.now

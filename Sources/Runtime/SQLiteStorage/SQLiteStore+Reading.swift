@@ -118,6 +118,10 @@ extension SQLiteStore {
     /// Excludes runs that are being pruned, which may be incomplete.
     private static let selectOne = selectRun + " WHERE id = ? AND state <> 'forgotten'"
 
+    private static let unfinishedStates = [
+        "running", "waiting_for_lock", "waiting_for_approval", "in_doubt", "stopped",
+    ]
+
     private static func pageCondition(
         before: String?,
         runbooks: [String]?,
@@ -131,7 +135,9 @@ extension SQLiteStore {
             arguments += [before]
         }
         if let runbooks {
-            sql += " AND runbook IN (\(databaseQuestionMarks(count: runbooks.count)))"
+            // The plus keeps SQLite from preferring the runbook's index to that of a rare state.
+            let isRare = state.map((Self.unfinishedStates + [RunFilter.unfinishedState, "ended_in_doubt"]).contains)
+            sql += " AND \(isRare == true ? "+" : "")runbook IN (\(databaseQuestionMarks(count: runbooks.count)))"
             arguments += StatementArguments(runbooks)
         }
         // Each condition names the terms of a partial index, so that a rare state needs no scan.
@@ -140,7 +146,7 @@ extension SQLiteStore {
         case RunFilter.unfinishedState: sql += " AND outcome IS NULL"
         case "ended": sql += " AND state = 'ended'"
         case "ended_in_doubt": sql += " AND state = 'ended_in_doubt'"
-        case "running", "waiting_for_lock", "waiting_for_approval", "in_doubt", "stopped":
+        case let state? where Self.unfinishedStates.contains(state):
             sql += " AND outcome IS NULL AND state = ?"
             arguments += [state]
         default:

@@ -116,6 +116,7 @@ enum StoreSchema {
     private static let listingIndexes = """
         CREATE INDEX IF NOT EXISTS run_runbook ON run (runbook);
         CREATE INDEX IF NOT EXISTS run_outcome ON run (outcome) WHERE outcome IS NOT NULL;
+        CREATE INDEX IF NOT EXISTS run_runbook_outcome ON run (runbook, outcome) WHERE outcome IS NOT NULL;
         CREATE INDEX IF NOT EXISTS run_ended_in_doubt ON run (number) WHERE state = 'ended_in_doubt';
         """
 

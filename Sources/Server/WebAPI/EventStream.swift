@@ -7,8 +7,10 @@ import HTTPService
 /// Sends changes as server-sent events.
 enum EventStream {
     static let contentType = "text/event-stream"
-    /// The pause between comments that keep an idle connection open.
-    private static let heartbeat = Duration.seconds(5)
+    /// The pause, in milliseconds, between comments that keep an idle connection open.
+    ///
+    /// It differs between streams, so that those which reconnected together are not all written at once.
+    private static let heartbeat = 4_500...5_500
     /// The number of heartbeats after which the stream ends, so that the client reconnects and its credential is checked again.
     private static let heartbeats = 60
     /// The number of unsent batches after which a client is disconnected.
@@ -26,8 +28,9 @@ enum EventStream {
             }
             continuation.finish()
         }
+        let pause = Duration.milliseconds(Int.random(in: self.heartbeat))
         let beat = Task {
-            for _ in 0..<self.heartbeats where (try? await Task.sleep(for: self.heartbeat, clock: .continuous)) != nil {
+            for _ in 0..<self.heartbeats where (try? await Task.sleep(for: pause, clock: .continuous)) != nil {
                 continuation.yield(":\n\n")
             }
             continuation.finish()
