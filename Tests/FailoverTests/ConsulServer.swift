@@ -50,14 +50,3 @@ final class ConsulServer {
         }
     }
 }
-
-/// Polls until the condition is true, and throws after the time limit of a test.
-func waitUntil(_ description: String, _ condition: () async throws -> Bool) async throws {
-    let end = ContinuousClock.now + Selfheal.timeLimit
-    while try await !condition() {
-        guard ContinuousClock.now < end else {
-            throw Running.TookTooLong(description: "timed out waiting until \(description)")
-        }
-        try await Task.sleep(for: .milliseconds(50))
-    }
-}

@@ -45,12 +45,8 @@ extension IntegrationTests {
         }
 
         /// Polls until the condition holds, because neither a file nor Prometheus signals changes.
-        private func eventually(_ what: Comment, _ predicate: () async throws -> Bool) async throws {
-            let end = ContinuousClock.now + Selfheal.timeLimit
-            while (try? await predicate()) != true {
-                try #require(ContinuousClock.now < end, what)
-                try await Task.sleep(for: .milliseconds(100))
-            }
+        private func eventually(_ what: String, _ predicate: () async throws -> Bool) async throws {
+            try await waitUntil(what) { (try? await predicate()) == true }
         }
 
         private func prometheus(answers query: String, with text: String) async throws {

@@ -38,7 +38,7 @@ struct EverydayRunbookTests {
         try host.add("web1", role: "web", port: port.port, command: server)
         try host.configure()
         let url = "http://127.0.0.1:\(port.port)/health"
-        try await ServiceHost.wait("the web server") { try Self.answers(url) }
+        try await waitUntil("the web server") { try Self.answers(url) }
         func run() async throws -> Selfheal.Outcome {
             try await host.start("restart_http_service", "node=web1", "settle_time=10ms").end()
         }
@@ -121,7 +121,7 @@ struct EverydayRunbookTests {
         let options = ["-accept", "127.0.0.1:\(port.port)", "-key", key, "-cert", certificate, "-www"]
         let server = ["/usr/bin/openssl", "s_server"] + options
         try host.add("web1", role: "tls", port: port.port, portName: "tls", command: server)
-        try await ServiceHost.wait("the TLS server") { try Self.answers("https://127.0.0.1:\(port.port)/") }
+        try await waitUntil("the TLS server") { try Self.answers("https://127.0.0.1:\(port.port)/") }
         func notice(_ settings: String, isTrusted: Bool = true) async throws -> String {
             let endpoints = "endpoints: [{ url: 'https://127.0.0.1:\(port.port)', ca_file: \(certificate) }]"
             try host.configure("settings: { \(settings) }\n\(isTrusted ? endpoints : "")")

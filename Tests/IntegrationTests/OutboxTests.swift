@@ -59,7 +59,7 @@ extension IntegrationTests {
             let path = "\(project.directory)/selfheal.yaml"
             let configuration = try String(contentsOfFile: path, encoding: .utf8)
             try (configuration + "mistake: true\n").write(toFile: path, atomically: true, encoding: .utf8)
-            try await ServiceHost.wait("the first attempt") { receiver.requests.withLock { !$0.isEmpty } }
+            try await waitUntil("the first attempt") { receiver.requests.withLock { !$0.isEmpty } }
             daemon.signal(SIGKILL)
             _ = try await daemon.end()
             try configuration.write(toFile: path, atomically: true, encoding: .utf8)
@@ -68,7 +68,7 @@ extension IntegrationTests {
             receiver.isDown.store(false, ordering: .relaxed)
             let next = try Running(project.arguments(["serve"]))
             defer { next.signal(SIGKILL) }
-            try await ServiceHost.wait("the delivery") { try await Self.queue(of: project).isEmpty }
+            try await waitUntil("the delivery") { try await Self.queue(of: project).isEmpty }
             let requests = receiver.requests.withLock { $0 }
             #expect(requests.last?.isAccepted == true && requests[0].key != nil)
             #expect(requests.allSatisfy { $0.key == requests[0].key && $0.body == requests[0].body })

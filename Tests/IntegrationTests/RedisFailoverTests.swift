@@ -44,7 +44,7 @@ struct RedisFailoverTests {
         }
 
         func wait(for number: Int, toSay text: String) async throws {
-            try await ServiceHost.wait(text) { try await self.send(number, "INFO").contains(text) }
+            try await waitUntil(text) { try await self.send(number, "INFO").contains(text) }
         }
 
         func failOver(from primary: String = "redis1") throws -> Running {
@@ -61,7 +61,7 @@ struct RedisFailoverTests {
         try await site.send(2, "CONFIG", "SET", "masterauth", "wrong")
         try await site.send(2, "CLIENT", "KILL", "TYPE", "master")
         try await site.send(1, "SET", "last", "write")
-        try await ServiceHost.wait("replication") { try await site.send(3, "GET", "last") == "write\n" }
+        try await waitUntil("replication") { try await site.send(3, "GET", "last") == "write\n" }
         try site.host.control("stop", "redis1")
         try await site.send(2, "CONFIG", "SET", "masterauth", "pl4nted $word")
         #expect(try await site.send(2, "GET", "last") == "\n")

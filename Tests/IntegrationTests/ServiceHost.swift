@@ -64,7 +64,7 @@ final class ServiceHost {
         let file = try Selfheal.write(settings, "sshd_config", in: self.directory)
         let log = "\(self.directory)/sshd.log"
         self.daemon = try startProgram("/usr/sbin/sshd", ["-D", "-f", file, "-E", log])
-        try await Self.wait("sshd to listen") { self.text(of: "sshd.log").contains("Server listening") }
+        try await waitUntil("sshd to listen") { self.text(of: "sshd.log").contains("Server listening") }
     }
 
     /// Ends sshd and the nodes' processes.
@@ -77,14 +77,6 @@ final class ServiceHost {
         if let daemon = self.daemon.take() {
             kill(daemon, SIGKILL)
             waitForEnd(of: daemon)
-        }
-    }
-
-    static func wait(_ event: String, until hasHappened: () async throws -> Bool) async throws {
-        let end = ContinuousClock.now + Selfheal.timeLimit
-        while try await !hasHappened() {
-            try #require(ContinuousClock.now < end, "timed out waiting for \(event)")
-            try await Task.sleep(for: .milliseconds(25))
         }
     }
 

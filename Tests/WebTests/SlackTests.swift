@@ -8,7 +8,11 @@ import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(10))) struct SlackTests {
-    private static func site(_ mock: SlackMock, _ keys: String) throws -> Site {
+    private static func site(
+        _ mock: SlackMock,
+        _ keys: String,
+        escalation: String = "{ enabled: false }"
+    ) throws -> Site {
         try Site(
             """
             people:
@@ -20,6 +24,7 @@ import Testing
             notifications:
               channels:
                 chat: { kind: slack, url: "\(mock.url)", proxy: none, token: \(SlackMock.token), channel: "#ops", \(keys) }
+              escalation: \(escalation)
             """
         )
     }
@@ -37,6 +42,48 @@ import Testing
         ]
     }
 
+    private static func post(_ click: JSON, to site: Site, secret: String = "s3cret", age: Int = 0) async throws -> Int
+    {
+        let body = "payload=" + (click.text.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")
+        let headers = SlackMock.signature(of: body, secret: secret, at: Int(Date().timeIntervalSince1970) - age)
+        let request = HTTPRequest(
+            method: "POST",
+            url: "\(site.address)/slack/actions",
+            headers: headers.map { HTTPHeader($0.name, $0.value) },
+            body: Array(body.utf8),
+            timeout: .seconds(120)
+        )
+        let transfer = CurlTransfer()
+        let status = try await transfer.perform(request).status
+        await transfer.shutdown()
+        return status
+    }
+
+    @Test func `a page carries a button whose click closes the gate and updates every message`() async throws {
+        let mock = try SlackMock()
+        defer { mock.stop() }
+        let policy = "{ policies: { sre: { events: approval, levels: [{ to: approvers, channels: chat }] } } }"
+        let site = try Self.site(mock, "signing_secret: s3cret", escalation: policy)
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        _ = try await site.runAtGate()
+        func calls(_ method: String) -> [JSON] { mock.calls.filter { $0.method == method }.map(\.arguments) }
+        try await waitUntil("three messages") { calls("chat.postMessage").count == 3 }
+        #expect(calls("chat.postMessage").map { $0["channel"] } == ["UADA", "ULIN", "#ops"])
+        let elements = (calls("chat.postMessage")[1]["blocks"]?.arrayValue ?? []).flatMap {
+            $0["elements"]?.arrayValue ?? []
+        }
+        let button = try #require(elements.first { $0["action_id"] == "selfheal_reject" })
+        let click: JSON = [
+            "type": "block_actions", "user": ["id": "ULIN"], "channel": ["id": "DULIN"], "actions": [button],
+        ]
+        #expect(try await Self.post(click, to: site) == 200)
+        try await waitUntil("three updates") {
+            Set(calls("chat.update").filter { $0.text.contains("denied by lin") }.map { $0["channel"] }).count == 3
+        }
+        #expect(calls("chat.update").allSatisfy { !$0.text.contains("selfheal_reject") })
+    }
+
     @Test func `a signed click is a vote of the listed person, and any other gets an explanation or a refusal`()
         async throws
     {
@@ -46,18 +93,8 @@ import Testing
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let (run, digest) = try await site.runAtGate()
-        let transfer = CurlTransfer()
         func post(_ click: JSON, secret: String = "s3cret", age: Int = 0) async throws -> Int {
-            let body = "payload=" + (click.text.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")
-            let headers = SlackMock.signature(of: body, secret: secret, at: Int(Date().timeIntervalSince1970) - age)
-            let request = HTTPRequest(
-                method: "POST",
-                url: "\(site.address)/slack/actions",
-                headers: headers.map { HTTPHeader($0.name, $0.value) },
-                body: Array(body.utf8),
-                timeout: .seconds(120)
-            )
-            return try await transfer.perform(request).status
+            try await Self.post(click, to: site, secret: secret, age: age)
         }
         let valid = Self.click(by: "ULIN", run: run, digest: digest)
         #expect(
@@ -83,7 +120,6 @@ import Testing
         try await daemon.writes("ended as succeeded")
         let audit = try await site.project.run("audit", "export").output
         #expect(audit.contains("Slack user UEVE") && audit.contains("Slack user UVIC"))
-        await transfer.shutdown()
     }
 
     @Test func `in Socket Mode the daemon reconnects, acknowledges a click and votes`() async throws {

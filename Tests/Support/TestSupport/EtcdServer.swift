@@ -76,12 +76,8 @@ package final class EtcdServer {
 
     /// Waits until the member serves, which needs a quorum.
     package func waitUntilHealthy() async throws {
-        let end = ContinuousClock.now + .seconds(180)
-        while try runProgram("/usr/bin/curl", ["-fs", "--noproxy", "*", "-m", "5", "\(self.url)/health"]) != 0 {
-            guard ContinuousClock.now < end else {
-                throw Failure(description: "\(self.name) did not become healthy")
-            }
-            try await Task.sleep(for: .milliseconds(50))
+        try await waitUntil("\(self.name) to become healthy") {
+            try runProgram("/usr/bin/curl", ["-fs", "--noproxy", "*", "-m", "5", "\(self.url)/health"]) == 0
         }
     }
 
