@@ -26,9 +26,11 @@ struct RouteTable: Sendable {
     ]
 
     private let responder: RouterResponder<ClientContext>
+    private let pacer: StreamPacer
 
     /// Builds the table; `fallback` answers the requests that match no route.
-    init(_ routes: [HTTPRoute], hooks: HTTPHooks, fallback: @escaping HTTPServer.Handler) {
+    init(_ routes: [HTTPRoute], hooks: HTTPHooks, pacer: StreamPacer, fallback: @escaping HTTPServer.Handler) {
+        self.pacer = pacer
         let router = Router(context: ClientContext.self)
         router.add(middleware: Fallback(handler: fallback, hooks: hooks))
         for (path, routes) in Dictionary(grouping: routes, by: \.path) {
@@ -50,7 +52,7 @@ struct RouteTable: Sendable {
         from source: ApplicationRequestContextSource
     ) async throws -> Response {
         var context = ClientContext(source: source)
-        context.client = client
+        (context.client, context.pacer) = (client, self.pacer)
         return try await self.responder.respond(to: request, context: context)
     }
 
@@ -83,6 +85,7 @@ struct RouteTable: Sendable {
 private struct ClientContext: RequestContext {
     var coreContext: CoreRequestContextStorage
     var client = HTTPClient()
+    var pacer: StreamPacer?
 
     init(source: ApplicationRequestContextSource) {
         self.coreContext = CoreRequestContextStorage(source: source)
@@ -119,7 +122,11 @@ extension Request {
         // The response to HEAD states the length of the body that it leaves out.
         response.headers[.contentLength] = String(answer.body.count)
         if let stream = answer.stream, self.method != .head {
-            response.body = ResponseBody(asyncSequence: stream.map { ByteBuffer(string: $0) })
+            let parts = stream.map { [pacer = context.pacer] text in
+                await pacer?.waitForTurn()
+                return ByteBuffer(string: text)
+            }
+            response.body = ResponseBody(asyncSequence: parts)
             response.headers[.contentLength] = nil
         }
         for header in answer.headers {

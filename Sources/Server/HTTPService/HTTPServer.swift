@@ -80,7 +80,7 @@ package final class HTTPServer: Sendable {
                 hooks: hooks,
                 tls: tls,
                 connections: connections,
-                routes: RouteTable(routes, hooks: hooks, fallback: fallback),
+                routes: RouteTable(routes, hooks: hooks, pacer: StreamPacer(on: Self.loops.next()), fallback: fallback),
                 logger: silence
             ),
             configuration: ServerConfiguration(
