@@ -20,7 +20,7 @@ import Testing
         #expect(await schema() == 3)
         try await store.selfheal("settle", store.run, "slow", "--happened", "--because", "checked")
         try await store.selfheal("resume")
-        #expect(await schema() == 4)
+        #expect(await schema() == 5)
         #expect(store.ledger == "after\n")
         let kinds = try await store.selfheal("audit", "export").output.split(separator: "\n").compactMap {
             try JSON(parsing: String($0))["record"]?["kind"]?.stringValue

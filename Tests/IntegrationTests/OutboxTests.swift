@@ -28,7 +28,7 @@ extension IntegrationTests {
         private static func project(_ server: ScriptedServer, hook: String = "", more: String = "") throws -> Project {
             try Project([
                 "selfheal.yaml": """
-                cluster: { name: test, nodes: [{ name: a, host: 127.0.0.1, ssh: { port: \(server.port) } }] }
+                cluster: { name: test, nodes: [{ name: a, host: 127.0.0.1 }] }
                 notifications:
                   channels:
                     hook: { kind: webhook, url: "http://127.0.0.1:\(server.port)/T0KEN", \(hook) }
@@ -93,7 +93,7 @@ extension IntegrationTests {
             )
             let queued = try await Self.queue(of: project)
             #expect(queued.map { $0["channel"] as? String } == ["hook"])
-            let doctor = try await project.run("doctor", "--timeout", "1s")
+            let doctor = try await project.run("doctor")
             #expect(doctor.status == 1 && doctor.output.contains("deliveries have failed since"), "\(doctor)")
             let stored = try Data(contentsOf: URL(filePath: "\(project.directory)/.selfheal/selfheal.db"))
             #expect(stored.range(of: Data("T0KEN".utf8)) == nil)

@@ -50,6 +50,14 @@ import Testing
         #expect(outbox["m"]?.state == .expired && outbox.sent.allSatisfy { $0.second < 300 })
     }
 
+    @Test func `a row that expires before its first result still reaches the fallback`() {
+        var outbox = SchedulerFixture { ($0.expiry, $0.fallback) = (.seconds(2), "b") }
+        outbox.fail()
+        outbox.add([outbox.row("m")])
+        outbox.run(until: 60)
+        #expect(outbox.sent.map(\.row.channel) == ["a", "a", "b"])
+    }
+
     @Test func `a channel keeps its interval, and sends critical messages first`() {
         var outbox = SchedulerFixture { $0.interval = .seconds(2) }
         outbox.add([outbox.row("1"), outbox.row("2"), outbox.row("3", .critical)])

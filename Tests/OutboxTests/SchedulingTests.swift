@@ -101,6 +101,9 @@ import Testing
             OutboxRow(first, to: "app", origin: .escalation, recipients: ["lin"], notBefore: outbox.now + .minutes(5)),
             OutboxRow(message, to: "", origin: .followUp),
         ]
+        for index in rows.indices {
+            rows[index].number = Int64(index + 1)
+        }
         var changes = OutboxChanges()
         changes.addressFollowUps(in: rows, to: ["app", "pager"], at: outbox.now)
         #expect(Set(changes.added.map { [$0.channel] + $0.recipients }) == [["app"], ["app", "ada"]])

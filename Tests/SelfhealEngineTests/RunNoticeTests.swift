@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import Monitoring
 import Outbox
 import RunCore
 import RunExecutor
@@ -16,7 +17,7 @@ import Testing
 
 @testable import SelfhealEngine
 
-/// Tests the rows that runs write to the outbox.
+/// Tests the rows that runs and the daemon write to the outbox.
 @Suite(.timeLimit(.minutes(10))) struct RunNoticeTests {
     private typealias Attempt = (row: OutboxRow, state: String?)
 
@@ -42,7 +43,9 @@ import Testing
         groupAbove: Int? = nil,
         answer: DeliveryAttempt = DeliveryAttempt(.accepted, state: "ts")
     ) throws -> (Engine, AsyncStream<Attempt>) {
-        let engine = try Engine.open(fixture.configuration)
+        var configuration = fixture.configuration
+        configuration.watch.channels = ["app", "hook"]
+        let engine = try Engine.open(configuration)
         let (attempts, continuation) = AsyncStream.makeStream(of: Attempt.self)
         var app = ChannelPolicy()
         (app.wantsFollowUps, app.groupAbove) = (true, groupAbove)
@@ -129,6 +132,23 @@ import Testing
         engine.outbox.start()
         let result = await engine.outbox.result(of: rows[0].id, before: Instant(milliseconds: .max))
         #expect(result?.origin == .summary && result?.result.failure == "404")
+        await engine.close()
+    }
+
+    @Test func `a problem of the daemon is resolved once, on the channels that take follow-ups`() async throws {
+        let fixture = Fixture()
+        let (engine, attempts) = try Self.open(fixture)
+        await engine.resolve(problem: "listener", "There was no problem.")
+        await engine.announce(
+            MonitorNotice(severity: .critical, runbook: nil, message: "Closed.", incident: "listener")
+        )
+        for text in ["Open again.", "Still open."] {
+            await engine.resolve(problem: "listener", text)
+        }
+        await engine.finishDeliveries(within: .minutes(5))
+        let sent = await Self.take(3, from: attempts).map(\.row)
+        #expect(sent.filter { $0.channel == "app" }.map(\.message.kind) == [.message, .resolved])
+        #expect(try await engine.store.outbox(.latest).count { !$0.channel.isEmpty } == 3)
         await engine.close()
     }
 

@@ -205,7 +205,7 @@ import Testing
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let html = try await site.page("/", as: site.signIn("lin")) { $0.contains("Channel vault:") }.html
-        #expect(html.contains("1 notification queued") && html.contains("&lt;b&gt;"))
+        #expect(html.contains("1 notification queued") && html.contains("absent") && !html.contains("/<b>"))
     }
 
     @Test func `a simulation reports its distribution, and refuses what it cannot simulate`() async throws {

@@ -108,9 +108,11 @@ extension ChannelQueue {
         guard isFirst || end != nil else {
             return
         }
-        let fallback = isFirst && !row.message.kind.isFollowUp ? self.policy?.fallback : nil
+        let fallback = isFirst ? self.fallBack(row, &out) : nil
         let expiry = CivilDateTime(unixMilliseconds: (row.dueAt + self.expiry).milliseconds).rfc3339
+        let missed = row.remainingRecipients.filter { !reason.contains($0) }
         let notes = [
+            missed.isEmpty ? nil : "not delivered to \(missed.joined(separator: ", "))",
             end == nil ? "delivery continues until \(expiry)" : nil,
             fallback.map { "a copy was queued for the fallback '\($0)'" },
         ]
@@ -121,13 +123,23 @@ extension ChannelQueue {
         self.entries[index].row = row
         out.changes.updated.append(row)
         out.events.append(OutboxEvent(kind: isFirst ? .failed : .expired, row: row))
-        if let fallback {
-            out.changes.added.append(row.copy(for: fallback))
-            out.events.append(OutboxEvent(kind: .fallback, row: row))
+    }
+
+    /// Queues a copy of a row for the fallback channel, and returns that channel.
+    @discardableResult
+    private func fallBack(_ row: OutboxRow, _ out: inout Decisions) -> String? {
+        guard let fallback = self.policy?.fallback, !row.message.kind.isFollowUp else {
+            return nil
         }
+        out.changes.added.append(row.copy(for: fallback))
+        out.events.append(OutboxEvent(kind: .fallback, row: row))
+        return fallback
     }
 
     mutating func expire(_ index: Int, at now: Instant, _ out: inout Decisions) {
+        if self.entries[index].row.report == nil {
+            self.fallBack(self.entries[index].row, &out)
+        }
         let problem = self.entries[index].row.problem ?? self.status.problem
         self.entries[index].row.report = "not delivered within \(self.expiry)" + (problem.map { ": \($0)" } ?? "")
         self.end(index, as: .expired, at: now, &out)

@@ -14,10 +14,10 @@ extension OutboxChanges {
     ///   - now: The current time.
     package mutating func addressFollowUps(in rows: [OutboxRow], to channels: Set<String>, at now: Instant) {
         let messages = rows.filter { !$0.message.kind.isFollowUp && channels.contains($0.channel) }
-        var lastResolved: Instant?
+        var lastResolved: OutboxRow?
         for var followUp in rows where followUp.channel.isEmpty {
             let earlier = messages.filter { row in
-                row.dueAt <= followUp.dueAt && lastResolved.map { row.dueAt > $0 } ?? true
+                row.precedes(followUp) && lastResolved.map(row.precedes) != true
                     && (followUp.state == .pending || row.fallbackOf != nil && row.state == .pending)
             }
             var seen: Set<[String]> = []
@@ -33,12 +33,21 @@ extension OutboxChanges {
                 self.added.append(copy)
             }
             if followUp.message.kind == .resolved {
-                lastResolved = followUp.dueAt
+                lastResolved = followUp
             }
             if followUp.state == .pending {
                 (followUp.state, followUp.endedAt) = (.addressed, now)
                 self.updated.append(followUp)
             }
         }
+    }
+}
+
+extension OutboxRow {
+    /// Whether the row was due when a follow-up was written.
+    ///
+    /// Times decide only for rows that can be stored out of order, because the clock may have been set back.
+    fileprivate func precedes(_ followUp: OutboxRow) -> Bool {
+        self.notBefore == nil && self.fallbackOf == nil ? self.number < followUp.number : self.dueAt <= followUp.dueAt
     }
 }
