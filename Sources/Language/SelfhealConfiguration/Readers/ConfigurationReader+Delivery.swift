@@ -10,36 +10,51 @@ import RunbookYAML
 extension ConfigurationReader {
     /// Adds the delivery settings to the channels that `notifications.channels` defines.
     func withDelivery(_ channels: [Channel], from definitions: YAMLNode?, names: [String]) -> [Channel] {
-        var channels = channels
-        var fallbacks: [String: String] = [:]
-        for index in channels.indices {
-            let name = channels[index].name
+        var settings: [String: DeliverySettings] = [:]
+        // An invalid channel is read too, so that all its mistakes are reported at once.
+        for pair in definitions?.mapping ?? [] where pair.value.mapping != nil {
+            let name = pair.key.text
             // The reader of the channel's kind reports unknown keys.
-            guard let node = definitions?[name],
-                var reader = MappingReader(node, what: "channel '\(name)'", keys: .delivery, sink: self.sink)
+            guard var reader = MappingReader(pair.value, what: "channel '\(name)'", keys: .delivery, sink: self.sink),
+                settings[name] == nil
             else {
                 continue
             }
-            channels[index].delivery.expiry = self.span("expiry", &reader)?.value ?? channels[index].delivery.expiry
-            channels[index].delivery.groupAbove = reader.int("group_above")?.value
-            guard let fallback = reader.text("fallback") else {
-                continue
-            }
-            var chain = [name, fallback.value]
-            while let last = chain.last, last != name, let next = fallbacks[last] {
-                chain.append(next)
-            }
-            if !names.contains(fallback.value) {
-                let others = names.filter { $0 != name }
-                self.sink.report(.unknownWatchChannel(fallback.value, known: others, at: fallback.span))
-            } else if chain.last == name {
-                self.sink.report(.fallbackCycle(chain, at: fallback.span))
-            } else {
-                fallbacks[name] = fallback.value
-                channels[index].delivery.fallback = fallback.value
-            }
+            var delivery = DeliverySettings()
+            delivery.expiry = self.span("expiry", &reader)?.value ?? delivery.expiry
+            delivery.groupAbove = reader.int("group_above")?.value
+            delivery.fallback = reader.text("fallback").flatMap { self.fallback($0, of: name, settings, names: names) }
+            settings[name] = delivery
         }
-        return channels
+        return channels.map { channel in
+            var channel = channel
+            channel.delivery = settings[channel.name] ?? channel.delivery
+            return channel
+        }
+    }
+
+    /// Returns the fallback of a channel, unless it is unknown or closes a cycle with the earlier channels.
+    private func fallback(
+        _ fallback: Spanned<String>,
+        of name: String,
+        _ earlier: [String: DeliverySettings],
+        names: [String]
+    ) -> String? {
+        guard names.contains(fallback.value) else {
+            self.sink.report(
+                .unknownWatchChannel(fallback.value, known: names.filter { $0 != name }, at: fallback.span)
+            )
+            return nil
+        }
+        var chain = [name, fallback.value]
+        while let last = chain.last, last != name, let next = earlier[last]?.fallback {
+            chain.append(next)
+        }
+        guard chain.last != name else {
+            self.sink.report(.fallbackCycle(chain, at: fallback.span))
+            return nil
+        }
+        return fallback.value
     }
 }
 
