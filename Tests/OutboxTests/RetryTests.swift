@@ -158,6 +158,23 @@ import Testing
         #expect(outbox.seconds(of: .delivered, "2") == [3])
     }
 
+    @Test func `one person's failing address neither blocks nor fails the pages of others`() {
+        var outbox = SchedulerFixture()
+        outbox.answer = { row, _ in DeliveryAttempt(row.recipients == ["ada"] ? .failed("450") : .accepted) }
+        let pages = ["ada", "lin", "kim"].map { name in
+            var row = outbox.row(name, of: "run", .critical)
+            row.recipients = [name]
+            return row
+        }
+        outbox.add(Array(pages.prefix(2)))
+        outbox.run(until: 100)
+        outbox.add([pages[2]])
+        outbox.run(until: 200)
+        #expect(outbox.events.map(\.id) == ["ada", "lin", "kim"])
+        #expect(outbox.events.map(\.kind) == [.failed, .delivered, .delivered])
+        #expect(outbox.events.map(\.second) == [3, 3, 100] && outbox["ada"]?.state == .pending)
+    }
+
     @Test func `a full queue rejects only routine messages`() {
         var outbox = SchedulerFixture()
         outbox.add((0...OutboxLimits.queueLength).map { outbox.row("\($0)") } + [outbox.row("page", .critical)])

@@ -86,7 +86,7 @@ extension ChannelQueue {
             return self.fail(index, problem, endingAt: now, &out)
         }
         self.fail(index, problem, &out)
-        guard row.remainingRecipients.isEmpty else {
+        guard !self.entries[index].row.isRetriedAlone else {
             return
         }
         for other in self.entries.indices

@@ -169,8 +169,7 @@ struct ChannelQueue: Sendable {
         var lanes: [Lane] = []
         var positions: [String: Int] = [:]
         for index in self.entries.indices where self.entries[index].row.isDue(at: now) {
-            // A row that some recipients have is retried on its own, so that one full mailbox delays no later message.
-            let isAlone = self.entries[index].row.report != nil && !self.entries[index].row.remainingRecipients.isEmpty
+            let isAlone = self.entries[index].row.isRetriedAlone
             let incident = isAlone ? self.entries[index].row.id : self.entries[index].row.message.incident
             let position = positions[incident] ?? lanes.count
             if position == lanes.count {

@@ -128,6 +128,11 @@ package struct OutboxRow: Hashable, Sendable, Codable {
 
     var isUrgent: Bool { self.message.severity == .critical || self.message.kind == .approvalRequest }
 
+    /// Whether the row has failed for particular recipients, whose problem must not delay the rest of its incident.
+    var isRetriedAlone: Bool {
+        self.report != nil && !(self.recipients.isEmpty && self.remainingRecipients.isEmpty)
+    }
+
     /// Whether a summary may replace the row, and a full queue may reject it.
     var isRoutine: Bool {
         !self.isUrgent && self.message.kind == .message && self.notBefore == nil && self.escalation == nil
