@@ -50,6 +50,14 @@ import Testing
         #expect(outbox["m"]?.state == .expired && outbox.sent.allSatisfy { $0.second < 300 })
     }
 
+    @Test func `a row that expires before its first result still reaches the fallback`() {
+        var outbox = SchedulerFixture { ($0.expiry, $0.fallback) = (.seconds(2), "b") }
+        outbox.fail()
+        outbox.add([outbox.row("m")])
+        outbox.run(until: 60)
+        #expect(outbox.sent.map(\.row.channel) == ["a", "a", "b"])
+    }
+
     @Test func `a channel keeps its interval, and sends critical messages first`() {
         var outbox = SchedulerFixture { $0.interval = .seconds(2) }
         outbox.add([outbox.row("1"), outbox.row("2"), outbox.row("3", .critical)])
@@ -148,6 +156,23 @@ import Testing
         #expect(outbox.sent.prefix(2).map(\.row.remainingRecipients) == [[], ["lin"]])
         #expect(outbox["1"]?.result.failure == nil && outbox["1"]?.result.warning != nil)
         #expect(outbox.seconds(of: .delivered, "2") == [3])
+    }
+
+    @Test func `one person's failing address neither blocks nor fails the pages of others`() {
+        var outbox = SchedulerFixture()
+        outbox.answer = { row, _ in DeliveryAttempt(row.recipients == ["ada"] ? .failed("450") : .accepted) }
+        let pages = ["ada", "lin", "kim"].map { name in
+            var row = outbox.row(name, of: "run", .critical)
+            row.recipients = [name]
+            return row
+        }
+        outbox.add(Array(pages.prefix(2)))
+        outbox.run(until: 100)
+        outbox.add([pages[2]])
+        outbox.run(until: 200)
+        #expect(outbox.events.map(\.id) == ["ada", "lin", "kim"])
+        #expect(outbox.events.map(\.kind) == [.failed, .delivered, .delivered])
+        #expect(outbox.events.map(\.second) == [3, 3, 100] && outbox["ada"]?.state == .pending)
     }
 
     @Test func `a full queue rejects only routine messages`() {
