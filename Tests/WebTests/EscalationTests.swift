@@ -35,7 +35,8 @@ import Testing
     @Test func `a gate pages level by level, across a crash, until its approvers have voted`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
-        let levels = "[{ to: approvers }, { after: 2s, to: 'person:vic' }, { after: 20m, to: [approvers, 'person:oli'] }]"
+        let levels =
+            "[{ to: approvers }, { after: 2s, to: 'person:vic' }, { after: 20m, to: [approvers, 'person:oli'] }]"
         let site = try Self.site(sink, levels: levels)
         var daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }

@@ -27,7 +27,8 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
 
     package var run: String {
         switch self {
-        case .question(let run, _), .vote(let run, _, _, _, _, _, _), .cancel(let run, _), .acknowledge(let run, _), .settle(let run, _, _, _, _):
+        case .question(let run, _), .vote(let run, _, _, _, _, _, _), .cancel(let run, _), .acknowledge(let run, _),
+            .settle(let run, _, _, _, _):
             run
         }
     }

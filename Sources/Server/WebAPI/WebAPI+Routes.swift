@@ -159,7 +159,12 @@ extension WebAPI {
                 (call, body: VoteBody) in
                 try await self.confirm(body.request(.denied, in: call[path: "run"]), call)
             },
-            .post("/runs/{run}/ack", "acknowledge", "Stops the run's pages, without voting.", rule: .permission(.approve)) {
+            .post(
+                "/runs/{run}/ack",
+                "acknowledge",
+                "Stops the run's pages, without voting.",
+                rule: .permission(.approve)
+            ) {
                 (call, body: AcknowledgeBody) in
                 try await self.confirm(.acknowledge(run: call[path: "run"], because: body.reason ?? ""), call)
             },

@@ -43,7 +43,7 @@ extension HTTPRoutes {
                 )
                 return HTTPAnswer(200, "")
             } catch {
-                self.engine.countRefusal(of: "POST /slack/actions", status: error.status)
+                self.engine.countRefusal(of: "POST /slack/actions", status: error.status, from: request.client.address)
                 self.log(
                     "slack",
                     "refused a callback: \(error.message)",

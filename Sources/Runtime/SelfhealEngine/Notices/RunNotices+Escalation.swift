@@ -30,7 +30,8 @@ extension RunNotices {
     private func failure(_ effect: RunEffect, at moment: Instant) -> OutboxMessage {
         var text = "Action needed: run \(self.binding.run) did not succeed"
         if case .finish(let outcome, let reason) = effect {
-            text = "Action needed: run \(self.binding.run) ended as \(outcome.rawValue)"
+            text =
+                "Action needed: run \(self.binding.run) ended as \(outcome.rawValue)"
                 + (reason.isEmpty ? "" : ": \(reason)")
         }
         text += "\nFor details: selfheal show \(self.binding.run)"
