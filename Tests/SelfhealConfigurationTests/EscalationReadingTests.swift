@@ -56,6 +56,29 @@ import Testing
         #expect(loaded.diagnostics.filter { $0.severity == .error }.map { Int($0.code.number) } == [code])
     }
 
+    @Test(arguments: [
+        ("escalation: { policies: { a: { levels: [{ channels: mail }] } } }", "{}", "{}"), ("", "mail", "{}"),
+        ("", "{}", "{ channels: mail }"),
+    ])
+    func `a channel without recipients is refused where it would need them`(
+        rest: String,
+        fallback: String,
+        watch: String
+    ) {
+        let loaded = Loaded(
+            """
+            cluster: {}
+            watch: \(watch)
+            notifications:
+              channels:
+                mail: { kind: smtp, host: localhost, from: a@example.com }
+                log: { kind: console\(fallback == "{}" ? "" : ", fallback: \(fallback)") }
+              \(rest)
+            """
+        )
+        #expect(loaded.diagnostics.map(\.code.number) == [584])
+    }
+
     @Test func `a person without an address causes a warning`() {
         let loaded = Self.levels("{ to: ['role:sre', ❶'role:lead'❶] }")
         #expect(loaded.configuration != nil)

@@ -16,7 +16,7 @@ import Testing
               - { name: lin, roles: [sre], email: lin@example.com }
               - { name: oli, roles: [starter], email: oli@example.com }
               - { name: vic, roles: [viewer], email: vic@example.com }
-            \(Site.permissions)
+            \(Site.permissions.replacing("[\"start:*\",", with: "[\"start:*\", \"approve:*\","))
             notifications:
               smtp: { server: "smtp://127.0.0.1:\(sink.port)", from: selfheal@example.com, to: [team@example.com] }
               escalation: { policies: { sre: { levels: \(levels) } } }
@@ -65,13 +65,14 @@ import Testing
     @Test func `an acknowledgement stops the pages, and a later failure starts them again`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
-        let site = try Self.site(sink, levels: "[{ to: 'person:vic' }, { after: 20m, to: 'person:oli' }]")
+        let site = try Self.site(sink, levels: "[{ to: 'person:vic' }, { after: 20m, to: 'person:ada' }]")
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let (run, _) = try await site.runAtGate()
         _ = try sink.next()
         let lin = try await site.token(for: "lin")
         #expect(try await site.call("/runs/\(run)", as: lin).json["is_paging"] == true)
+        // The starter has the permission, but is neither an approver nor paged.
         #expect(try await site.remote("ack", run, as: site.token(for: "oli")).status == 1)
         #expect(try await site.remote("ack", run, "--reason", "on it", as: lin).status == 0)
         let detail = try await site.call("/runs/\(run)", as: lin).json
@@ -83,7 +84,7 @@ import Testing
         #expect(try await site.page("/runs/\(run)", nil, as: site.signIn("lin")).html.contains("id=\"acknowledge\""))
         daemon.signal(SIGTERM)
         _ = try await daemon.end()
-        #expect(try await Self.pending(in: site).contains("oli@example.com"))
+        #expect(try await Self.pending(in: site).contains("ada@example.com"))
         #expect(try await site.project.run("ack", run).status == 0)
         #expect(try await Self.pending(in: site) == [])
         let records = try await site.project.run("audit", "export").output.split(separator: "\n")

@@ -17,7 +17,8 @@ struct MailMessage: Hashable, Sendable {
         let severity = notice.severity.rawValue
         var head = "From: \(sender.headerText)\r\n"
         head += "To: \(recipients.map(\.headerText).joined(separator: ",\r\n "))\r\n"
-        head += MailText.header("Subject", "[\(severity)] \(notice.title)")
+        let subject = if case .approvalRequest = notice.kind { summary.headline } else { notice.title }
+        head += MailText.header("Subject", "[\(severity)] \(subject)")
         head += "Date: \(CivilDateTime(unixMilliseconds: notice.unixMilliseconds).rfc5322)\r\n"
         head += "Message-ID: <\(Self.identifier("notice", noticeID))@\(sender.domain)>\r\n"
         // All notices of a run reference one root id, so that mail clients thread them. No message has that id.

@@ -83,7 +83,7 @@ package enum RunbookFit {
     }
 
     /// Returns a warning for each gate that times out before the last level of a policy is paged.
-    private static func lateEscalations(
+    static func lateEscalations(
         of plan: Plan,
         in runbook: RunbookFile,
         _ rules: EscalationRules

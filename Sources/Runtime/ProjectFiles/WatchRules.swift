@@ -2,9 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Doctor
+import Escalations
 package import Monitoring
 package import RunPlan
 import RunVocabulary
+import RunbookCompiler
 import RunbookSource
 package import SelfhealConfiguration
 import SelfhealEngine
@@ -93,7 +95,10 @@ package enum WatchRules {
             loaded.diagnostics += found.filter { !loaded.diagnostics.contains($0) }
         }
         for path in configuration.manualRunbooks {
-            loaded.diagnostics += self.firstError(of: RunbookFile.load(path.value).diagnostics, in: path)
+            let file = RunbookFile.load(path.value)
+            loaded.diagnostics += self.firstError(of: file.diagnostics, in: path)
+            let late = file.plan.map { RunbookFit.lateEscalations(of: $0, in: file, configuration.escalation) } ?? []
+            loaded.diagnostics += Suppressions.applyAgain(to: late, in: file.file, file.root).map { $0.moved(to: path) }
         }
         loaded.diagnostics += self.unknownEscalatedRunbooks(configuration)
         loaded.diagnostics = loaded.diagnostics.inSourceOrder()
@@ -167,12 +172,7 @@ package enum WatchRules {
                     return mismatch
                 }
         }
-        let needs = mismatches.filter { $0.code == .unmetNeed || $0.code == .lateEscalation }.map { need in
-            var need = need
-            need.message = "'\(path.value)', line \(need.span.start.line): \(need.message)"
-            need.span = path.span
-            return need
-        }
+        let needs = mismatches.filter { $0.code == .unmetNeed || $0.code == .lateEscalation }.map { $0.moved(to: path) }
         return settled.diagnostics + self.firstError(of: mismatches, in: path) + needs
     }
 
@@ -181,5 +181,15 @@ package enum WatchRules {
             let line = error.span.isWholeFile ? "" : "line \(error.span.start.line): "
             return .unwatchableRunbook(path, line + error.message, remedy: error.help)
         }
+    }
+}
+
+extension Diagnostic {
+    /// Returns a runbook's diagnostic at the place where the configuration names that runbook.
+    fileprivate func moved(to path: Spanned<String>) -> Diagnostic {
+        var moved = self
+        moved.message = "'\(path.value)', line \(self.span.start.line): \(self.message)"
+        moved.span = path.span
+        return moved
     }
 }

@@ -37,6 +37,24 @@ extension ConfigurationReader {
         }
     }
 
+    /// Checks that the built-in failover has two different clusters to switch between.
+    func checkDatacenters(_ reader: MappingReader, _ site: SelfhealConfiguration) {
+        guard site.hasBuiltInFailover else {
+            return
+        }
+        let names = site.clusters.flatMap { [$0.clusterName, $0.home ?? ""] + $0.nodes.map(\.datacenter) }
+        let known = Set(names).subtracting([""]).sorted()
+        for key in ["primary_dc", "secondary_dc"] {
+            if let name = reader.text(key), !known.contains(name.value) {
+                reader.refuse(name, for: key, known: known)
+            }
+        }
+        if let secondary = reader.text("secondary_dc"), secondary.value == reader.text("primary_dc")?.value {
+            let help = "it names the same cluster as 'primary_dc'; name the cluster that mirrors it"
+            self.sink.report(.lacking("a second cluster", for: Spanned("secondary_dc", at: secondary.span), help: help))
+        }
+    }
+
     private func give(_ value: Spanned<String>?, toSetting name: String, _ site: inout SelfhealConfiguration) {
         guard let value else {
             return

@@ -16,6 +16,8 @@ extension ConfigurationReader {
         let people: [Person]
         let directory: ContactDirectory
         let channels: [WrittenChannel]
+        /// The channels that have no recipients of their own.
+        let unaddressed: [String]
         let delay: Milliseconds
     }
 
@@ -51,6 +53,7 @@ extension ConfigurationReader {
             people: configuration.people,
             directory: directory,
             channels: channels,
+            unaddressed: configuration.unaddressedChannels,
             delay: .seconds(Int64(seconds))
         )
         let named = reader.named("policies", "a mapping of names to policies") ?? []
@@ -140,7 +143,8 @@ extension ConfigurationReader {
         first.recipients = [.approvers]
         var second = EscalationPolicy.Level(after: site.delay)
         second.recipients = [.everyone]
-        second.channels = watchChannels.isEmpty ? site.channels.map(\.name) : watchChannels
+        second.channels =
+            watchChannels.isEmpty ? site.channels.map(\.name).filter { !site.unaddressed.contains($0) } : watchChannels
         second.remindEvery = site.delay
         return EscalationPolicy(name: "default", levels: [first, second])
     }
@@ -205,6 +209,7 @@ extension ConfigurationReader {
             _ = reader.require("remind_every", because: "add the interval of the reminders, such as 5m")
         }
         level.channels = self.known(reader.texts("channels") ?? [], site).map(\.value)
+        self.requireRecipients(of: reader.texts("channels") ?? [], unaddressed: site.unaddressed)
         let via = self.known(reader.texts("via") ?? [], site)
         for name in via where site.directory.routes(via: [name.value]).isEmpty {
             let message = "the channel '\(name.value)' cannot send to a person's own address"

@@ -91,6 +91,7 @@ extension ConfigurationReader {
             }
             section.section("coordination") { coordination, _ in
                 self.coordinator(&coordination, &site)
+                self.checkDatacenters(coordination, site)
                 for name in ["primary", "secondary"] {
                     let datacenter = coordination.text("\(name)_dc")
                     self.give(datacenter, to: name, of: runbook, &site)

@@ -74,6 +74,7 @@ struct ConfigurationReader {
         reader.section("logging") { section, _ in self.skip(["audit"], &section) }
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site, channels: names)
+        self.requireRecipients(root, site)
         self.escalation(root["notifications"], &site)
         self.metrics(&reader, &site.http)
         self.checkListenerSecurity(root, site)

@@ -32,7 +32,9 @@ extension ReachableRun {
 /// store.
 package struct OperatorService: Sendable {
     /// Cancels the pages of a run for a person and a reason, and returns whether there were any.
-    package typealias Acknowledge = @Sendable (RunID, PersonName, String) async throws -> Bool
+    ///
+    /// If the last argument is set, it refuses a person to whom none of the pages is addressed.
+    package typealias Acknowledge = @Sendable (RunID, PersonName, String, _ onlyIfPaged: Bool) async throws -> Bool
 
     private let configuration: SelfhealConfiguration
     private let acknowledge: Acknowledge
@@ -77,7 +79,12 @@ package struct OperatorService: Sendable {
             return try await self.cancel(run, by: principal.name, because: because)
         case .acknowledge(_, let because):
             try principal.requireOperator()
-            let wasPaging = try await self.acknowledge(run.id, principal.name, because)
+            let machine = try await run.machine()
+            let caller = Person(name: principal.name, roles: principal.roles)
+            let isResponsible =
+                principal.may(.cancel, on: machine.binding.plan.runbook)
+                || machine.openGates.contains { $0.gate.from.contains(where: caller.fits) }
+            let wasPaging = try await self.acknowledge(run.id, principal.name, because, !isResponsible)
             return .acknowledged(run.id, wasPaging: wasPaging)
         case .settle(_, let step, let target, let happened, let because):
             try principal.requireListed()

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import AuditLog
+import ControlAPI
 import Outbox
 import RunStorage
 import RunVocabulary
@@ -18,9 +19,21 @@ struct PendingPages: Sendable {
     }
 
     /// Cancels the pages of a run in one transaction with the audit record, and returns whether there were any.
-    @Sendable func acknowledge(_ run: RunID, by person: PersonName, because reason: String) async throws -> Bool {
-        guard try await self.exist(for: run) else {
+    @Sendable func acknowledge(
+        _ run: RunID,
+        by person: PersonName,
+        because reason: String,
+        onlyIfPaged: Bool
+    ) async throws -> Bool {
+        let pages = try await self.audit.store.outbox(.escalation(run.text))
+        guard pages.contains(where: { $0.state == .pending }) else {
             return false
+        }
+        guard !onlyIfPaged || pages.contains(where: { $0.escalation?.hasSuffix(" \(person)") == true }) else {
+            throw ControlFailure(
+                .forbidden,
+                "\(person) cannot acknowledge run \(run): that needs an approver of its open gate, a person whom it pages, or the permission 'cancel'"
+            )
         }
         let now = SystemWallClock().now
         var changes = OutboxChanges()
