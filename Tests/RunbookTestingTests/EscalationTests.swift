@@ -104,7 +104,7 @@ import Testing
         let blocks = try TestFixture.text("docs/escalation.md").components(separatedBy: "\n```")
         let rules = try Self.rules(String(blocks[1].dropFirst("yaml".count)))
         let report = try Self.run(
-            "timeline: [{ at: 1s, kill: zk3 }], expect: {}",
+            "timeline: [{ at: 1s, kill: zk3 }], expect: { outcome: escalated }",
             rules,
             plan: TestFixture.firstRunbook()
         )
