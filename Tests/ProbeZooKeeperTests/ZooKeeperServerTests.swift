@@ -4,6 +4,7 @@
 import Foundation
 import ProbeZooKeeper
 import Probes
+import TestSupport
 import Testing
 
 /// Tests against real servers.
@@ -196,12 +197,15 @@ struct ZooKeeperServerTests {
 
         servers[1].kill9()
         servers[2].kill9()
-        try await servers[0].wait(using: self.prober) { $0 == .notServing }
-        let alone = ZooKeeperReport(
-            merging: await servers[0].probe.ask([.srvr, .mntr, .zabState, .clusterID], using: self.prober)
-        )
+        // While the member leaves its role, its responses can disagree, and the report then says "unknown".
+        var alone = ZooKeeperReport(merging: await servers[0].probe.ask([.srvr], using: self.prober))
+        try await waitUntil("the last member to stop serving") {
+            alone = ZooKeeperReport(
+                merging: await servers[0].probe.ask([.srvr, .mntr, .zabState, .clusterID], using: self.prober)
+            )
+            return alone.serving == false
+        }
         #expect(alone.answered == true)
-        #expect(alone.serving == false)
         let down = ZooKeeperReport(merging: await servers[1].probe.ask([.srvr, .clusterID], using: self.prober))
         #expect(down.answered == false)
         #expect(down.serving == false)
