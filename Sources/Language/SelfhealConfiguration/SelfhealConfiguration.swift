@@ -30,6 +30,11 @@ package struct SelfhealConfiguration: Hashable, Settings {
     ///
     /// Without one, only its own user and root can.
     package var storeGroup: String?
+    /// The URL of the PostgreSQL database that replaces the SQLite file, if any.
+    package var storePostgres: Secret<String>?
+    package var highAvailability = HighAvailabilitySettings()
+    package var backup = BackupSettings()
+    package var takeover = TakeoverSettings()
     /// Whether any user may vote in another person's name.
     ///
     /// This is only for the lab.
@@ -113,6 +118,9 @@ package struct SelfhealConfiguration: Hashable, Settings {
         configuration?.secrets = extraction.secrets
         loaded.secretSpans = extraction.spans
         configuration?.variables = expansion.variables
+        if configuration?.highAvailability.instance == nil {
+            configuration?.highAvailability.instance = sources.environment["SELFHEAL_INSTANCE"]
+        }
         // Report a missing variable once, and not again as a value of the wrong type.
         var consequences = sink.diagnostics.filter { !expansion.broken.contains($0.span) }.map(expansion.masking)
         if layers.diagnostics.hasErrors {
@@ -281,6 +289,8 @@ extension SelfhealConfiguration {
             "The pruning of finished runs. By default they are kept forever."
         ),
         Key("store", .table(storeKeys), "The location of the store."),
+        Key("high_availability", .table(.highAvailability), "Several daemons that share one store."),
+        Key("disaster_recovery", .table(.disasterRecovery), "Backups, and takeover by a standby in another site."),
         Key("security", .table(securityKeys), "Rules for approvals, sign-in, permissions, networks and the audit log."),
     ]
 
@@ -312,7 +322,13 @@ extension SelfhealConfiguration {
     private static let storeKeys = KeyTable(
         "store",
         [
-            Key("folder", .path, \Self.storeDirectory, required: true, "The directory of the store."),
+            Key(
+                "folder",
+                .path,
+                \Self.storeDirectory,
+                "The directory of the store. With 'postgres', it holds only the control socket and local receipts."
+            ),
+            Key("postgres", .text, "The URL of a PostgreSQL database to use instead of SQLite."),
             Key(
                 "group",
                 .text,

@@ -8,9 +8,7 @@ import KeyTables
 /// A file migrated from another tool gets a pointer to the equivalent setting. Most are errors, because users would
 /// rely on their effect.
 package enum UnsupportedKeys {
-    package static let root: Set<String> = [
-        "alerts", "dashboards", "disaster_recovery", "high_availability", "plugins",
-    ]
+    package static let root: Set<String> = ["alerts", "dashboards", "plugins"]
 
     /// The keys that describe other programs, which only get a warning.
     static let harmless: Set<String> = ["alerts", "dashboards", "metrics"]
@@ -31,9 +29,6 @@ package enum UnsupportedKeys {
         "authentication": "use 'selfheal token create', 'selfheal login-link' or 'security.oidc'",
         "concurrent_checks": "probes always run concurrently",
         "dashboards": "define dashboards in Grafana, from /metrics on 'http: { listen: … }'",
-        "disaster_recovery":
-            "use runbooks/multi_dc_failover.yaml to fail over, and back up the store's directory",
-        "high_availability": "one daemon owns the store, and resumes its runs after a restart",
         "metrics": "metrics are served at /metrics on 'http: { listen: … }'",
         "plugins": "the daemon loads no plug-ins; send external measurements as alerts to 'http:'",
         "rate_limiting": "limit requests with 'security.network.rate_limiting', and runs with 'watch: { limit: … }'",
