@@ -32,6 +32,11 @@ package final class PostgresConnection: Sendable {
             self.password = password
         }
 
+        init(settings: [(keyword: String, value: String)], password: Secret<String>?) {
+            self.settings = settings
+            self.password = password
+        }
+
         private let password: Secret<String>?
 
         /// The connection string, with every value quoted.
@@ -78,6 +83,30 @@ package final class PostgresConnection: Sendable {
         try await self.perform(by: deadline) { (session, limit) throws(PostgresError) in
             try session.query(statement, parameters, rowLimit: rowLimit, limit)
         }
+    }
+
+    /// Sends statements in one round trip; any failure closes the connection.
+    ///
+    /// They form one transaction, which is committed after the last unless one of them is `BEGIN`.
+    package func pipeline(
+        _ statements: [(String, [String?])],
+        by deadline: ContinuousClock.Instant
+    ) async throws(PostgresError) -> [[Row]] {
+        try await self.perform(by: deadline) { (session, limit) throws(PostgresError) in
+            do throws(PostgresError) {
+                return try session.pipeline(statements, limit)
+            } catch {
+                session.close()
+                throw error
+            }
+        }
+    }
+
+    /// Whether the server has neither closed this idle connection nor announced that it will.
+    ///
+    /// No call may be in progress.
+    package var isQuiet: Bool {
+        self.queue.sync { self.session.isQuiet }
     }
 
     private func perform<Value: Sendable>(

@@ -19,6 +19,7 @@ package struct PostgresError: Error, Hashable, Sendable {
     static let cancelled = Self("cancelled")
     static let closed = Self("the connection was closed after an earlier failure")
     static let zeroByte = Self("a setting, a statement or a parameter contains a zero byte")
+    static let unconfirmedCommit = Self("the wait for the synchronous standby was cancelled, so the commit may be lost")
     static let passwordRequired = Self("the server requires a password", sqlState: "28P01")
 
     /// Parses a verbose message of libpq, which is the only place where it reports the SQLSTATE of a failed login.

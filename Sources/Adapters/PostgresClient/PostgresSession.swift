@@ -32,6 +32,8 @@ final class WaitLimit: Sendable {
     private static let pollInterval: Int32 = 100
 
     private var handle: OpaquePointer?
+    /// Whether the server has stopped waiting for its standby to confirm a commit.
+    private var hasUnconfirmedCommit = false
 
     func connect(_ connectionString: String, _ limit: WaitLimit) throws(PostgresError) {
         guard !connectionString.utf8.contains(0) else {
@@ -43,7 +45,15 @@ final class WaitLimit: Sendable {
         unsafe self.handle = handle
         unsafe PQsetErrorVerbosity(handle, PQERRORS_VERBOSE)
         // By default libpq prints the server's notices to standard error.
-        unsafe PQsetNoticeProcessor(handle, { _, _ in }, nil)
+        unsafe PQsetNoticeReceiver(
+            handle,
+            { session, notice in
+                if let session = unsafe session {
+                    unsafe Unmanaged<PostgresSession>.fromOpaque(session).takeUnretainedValue().receive(notice: notice)
+                }
+            },
+            Unmanaged.passUnretained(self).toOpaque()
+        )
         var state = unsafe PQstatus(handle) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING
         while state == PGRES_POLLING_READING || state == PGRES_POLLING_WRITING {
             try self.wait(for: state == PGRES_POLLING_READING ? POLLIN : POLLOUT, limit)
@@ -60,7 +70,12 @@ final class WaitLimit: Sendable {
         rowLimit: Int,
         _ limit: WaitLimit
     ) throws(PostgresError) -> [PostgresConnection.Row] {
-        try self.send(statement, parameters, limit)
+        try self.send(statement, parameters)
+        // Rows then arrive one by one, so that the row limit bounds the memory.
+        guard unsafe PQsetSingleRowMode(self.handle) == 1 else {
+            throw self.lastError
+        }
+        try self.flush(limit)
         var rows: [PostgresConnection.Row] = []
         var failure: PostgresError?
         // The connection is ready for the next statement only after its last result, even if one was an error.
@@ -71,7 +86,7 @@ final class WaitLimit: Sendable {
                 guard rows.count < rowLimit else {
                     throw PostgresError("the result has more than \(rowLimit) rows")
                 }
-                rows.append(unsafe Self.row(of: result))
+                rows.append(unsafe Self.rows(of: result)[0])
             case PGRES_TUPLES_OK, PGRES_COMMAND_OK, PGRES_EMPTY_QUERY: break
             case PGRES_FATAL_ERROR:
                 failure = failure ?? PostgresError(libpqMessage: unsafe String(cString: PQresultErrorMessage(result)))
@@ -84,16 +99,71 @@ final class WaitLimit: Sendable {
         return rows
     }
 
+    /// The connection is unusable after a failure.
+    func pipeline(
+        _ statements: [(String, [String?])],
+        _ limit: WaitLimit
+    ) throws(PostgresError) -> [[PostgresConnection.Row]] {
+        guard unsafe PQenterPipelineMode(self.handle) == 1 else {
+            throw .closed
+        }
+        for (statement, parameters) in statements {
+            try self.send(statement, parameters)
+        }
+        guard unsafe PQpipelineSync(self.handle) == 1 else {
+            throw self.lastError
+        }
+        try self.flush(limit)
+        var results: [[PostgresConnection.Row]] = []
+        // Each statement has one result and an end marker. The result of the commit follows.
+        for _ in 0...2 * statements.count {
+            guard let result = unsafe try self.nextResult(limit) else {
+                continue
+            }
+            defer { unsafe PQclear(result) }
+            switch unsafe PQresultStatus(result) {
+            case PGRES_TUPLES_OK, PGRES_COMMAND_OK: results.append(unsafe Self.rows(of: result))
+            case PGRES_PIPELINE_SYNC: break
+            case PGRES_FATAL_ERROR:
+                throw PostgresError(libpqMessage: unsafe String(cString: PQresultErrorMessage(result)))
+            default: throw PostgresError("the statement has an unsupported result, such as that of COPY")
+            }
+        }
+        guard !self.hasUnconfirmedCommit else {
+            throw .unconfirmedCommit
+        }
+        // Leaving pipeline mode fails unless the commit's result has arrived.
+        guard results.count == statements.count, unsafe PQexitPipelineMode(self.handle) == 1 else {
+            throw self.lastError
+        }
+        return results
+    }
+
+    var isQuiet: Bool {
+        var socket = pollfd(fd: unsafe PQsocket(self.handle), events: Int16(POLLIN), revents: 0)
+        return unsafe socket.fd >= 0 && poll(&socket, 1, 0) == 0
+    }
+
     func close() {
         unsafe PQfinish(self.handle)
         unsafe self.handle = nil
     }
 
-    private func send(_ statement: String, _ parameters: [String?], _ limit: WaitLimit) throws(PostgresError) {
+    /// PostgreSQL reports such a commit as a success with a warning, whose text depends on the server's language.
+    private func receive(notice: OpaquePointer?) {
+        let sourceFunction = Int32(UInt8(ascii: "R"))
+        if let name = unsafe PQresultErrorField(notice, sourceFunction),
+            unsafe String(cString: name) == "SyncRepWaitForLSN"
+        {
+            self.hasUnconfirmedCommit = true
+        }
+    }
+
+    private func send(_ statement: String, _ parameters: [String?]) throws(PostgresError) {
         guard let handle = unsafe self.handle else {
             throw .closed
         }
-        guard !(parameters + [statement]).contains(where: { $0?.utf8.contains(0) ?? false }) else {
+        guard !(parameters + [statement]).contains(where: { $0.map { unsafe strlen($0) != $0.utf8.count } ?? false }) else {
             throw .zeroByte
         }
         let values = unsafe parameters.map { text in unsafe text.flatMap { unsafe UnsafePointer(strdup($0)) } }
@@ -101,11 +171,13 @@ final class WaitLimit: Sendable {
         for index in parameters.indices {
             unsafe free(UnsafeMutablePointer(mutating: values[index]))
         }
-        // Rows then arrive one by one, so that the row limit bounds the memory.
-        guard isSent, unsafe PQsetSingleRowMode(handle) == 1 else {
+        guard isSent else {
             throw self.lastError
         }
-        while unsafe PQflush(handle) == 1 {
+    }
+
+    private func flush(_ limit: WaitLimit) throws(PostgresError) {
+        while unsafe PQflush(self.handle) == 1 {
             try self.receive(orWaitFor: POLLOUT, limit)
         }
     }
@@ -135,13 +207,15 @@ final class WaitLimit: Sendable {
         PostgresError(libpqMessage: unsafe String(cString: PQerrorMessage(self.handle)))
     }
 
-    private static func row(of result: OpaquePointer) -> PostgresConnection.Row {
-        var row: PostgresConnection.Row = [:]
-        let count = unsafe PQnfields(result)
-        for column in 0..<count where unsafe PQgetisnull(result, 0, column) == 0 {
-            let name = unsafe String(cString: PQfname(result, column))
-            row[name] = unsafe String(cString: PQgetvalue(result, 0, column))
+    private static func rows(of result: OpaquePointer) -> [PostgresConnection.Row] {
+        let (columns, count) = unsafe (PQnfields(result), PQntuples(result))
+        let names = (0..<columns).map { unsafe String(cString: PQfname(result, $0)) }
+        return (0..<count).map { number in
+            var row = PostgresConnection.Row(minimumCapacity: names.count)
+            for column in 0..<columns where unsafe PQgetisnull(result, number, column) == 0 {
+                row[names[Int(column)]] = unsafe String(cString: PQgetvalue(result, number, column))
+            }
+            return row
         }
-        return row
     }
 }

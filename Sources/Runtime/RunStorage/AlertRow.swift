@@ -3,6 +3,9 @@
 
 /// A received alert that triggers a runbook.
 package struct AlertRow: Hashable, Sendable {
+    /// The stored answer of an expired alert.
+    package static let expired = "expired"
+
     package var runbook: String
     package var subject: String
     /// Distinguishes incidents with the same subject.

@@ -56,3 +56,30 @@ extension OutboxStore {
         }
     }
 }
+
+extension OutboxRow {
+    /// Decodes a row from its columns.
+    ///
+    /// A damaged row gets a message that says so, because it must neither vanish nor block the others.
+    package init(text: (_ column: String) -> String?, number: (_ column: String) -> Int64?) {
+        if let decoded: OutboxRow = try? JSONDecoding.decode(from: JSON(parsing: text("body") ?? "")) {
+            self = decoded
+        } else {
+            let id = text("id") ?? ""
+            let message = OutboxMessage(
+                id: "damaged-\(number("number") ?? 0)",
+                incident: text("incident") ?? "",
+                runbook: "watch",
+                title: "Selfheal: damaged notification",
+                severity: .critical,
+                text: "The stored notification '\(id)' is damaged. Check the store's disk.",
+                at: Instant(milliseconds: number("due_at") ?? 0)
+            )
+            self.init(message, to: text("channel") ?? "", origin: .daemon, escalation: text("escalation"))
+            self.id = id
+        }
+        self.number = number("number") ?? 0
+        self.state = text("state").flatMap(State.init) ?? .failed
+        self.endedAt = number("ended_at").map { Instant(milliseconds: $0) }
+    }
+}

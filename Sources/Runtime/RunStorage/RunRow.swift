@@ -55,6 +55,26 @@ package struct RunSummary: Hashable, Sendable {
     }
 }
 
+extension RunSummary {
+    /// Decodes a run from the columns of its row.
+    package init(text: (_ column: String) -> String?, number: (_ column: String) -> Int64?) {
+        self.init(
+            id: text("id") ?? "",
+            runbook: text("runbook") ?? "",
+            title: text("title") ?? "",
+            planDigest: text("plan_digest") ?? "",
+            requestedBy: text("requested_by") ?? "",
+            createdAt: number("created_at") ?? 0,
+            parameters: text("parameters") ?? "",
+            locks: (text("locks") ?? "").split(separator: "\n").map(String.init),
+            state: text("state") ?? "",
+            outcome: text("outcome"),
+            updatedAt: number("updated_at") ?? 0
+        )
+        self.recordCount = number("sequence") ?? 0
+    }
+}
+
 /// A run with the exact plan it is pinned to and the text that plan was compiled from.
 package struct RunRow: Hashable, Sendable {
     package var summary: RunSummary
@@ -105,6 +125,10 @@ package struct RunUpdate: Hashable, Sendable {
 package enum RunFilter: Hashable, Sendable {
     /// The `state` of a page that stands for every run without an outcome.
     package static let unfinishedState = "unfinished"
+    /// The states of runs without an outcome.
+    package static let unfinishedStates = [
+        "running", "waiting_for_lock", "waiting_for_approval", "in_doubt", "stopped",
+    ]
 
     /// Every run without an outcome, oldest first.
     case unfinished

@@ -51,8 +51,8 @@ package protocol Store: OutboxStore {
 
     /// Stores alerts, and returns the number of each, or `nil` for a duplicate.
     ///
-    /// `beforeFlush` receives the same numbers before they are durable. The flush then waits briefly until each alert is answered by a run
-    /// or passed to ``leaveUnanswered(_:)``, so that an alert and its run share one flush.
+    /// `beforeFlush` receives the same numbers before the call returns. SQLite passes them before they are durable, and waits
+    /// briefly until each alert is answered by a run or passed to ``leaveUnanswered(_:)``, so that an alert and its run share one flush.
     func acceptAlerts(
         _ rows: [AlertRow],
         beforeFlush: (@Sendable ([Int64?]) -> Void)?

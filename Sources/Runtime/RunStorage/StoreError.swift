@@ -22,9 +22,17 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         case notDurable
         /// A write failed, and the store accepts no more.
         ///
-        /// See ``GroupCommitter``.
+        /// See ``WriteQueue``.
         case writeFailed(WriteFailure)
         case readFailed
+        /// The database server did not answer or did not confirm a commit, which may still take effect.
+        case unreachable
+        /// The database server refused a login or a statement.
+        case rejected(sqlState: String)
+        /// The store was migrated to another place, and must not be used.
+        case migrated
+        /// The target of a copy already holds data.
+        case notEmpty
         /// The records do not follow the run's last one; that run must stop.
         case sequenceConflict(run: String, expected: Int64, found: Int64)
         /// A record is corrupt or missing.
@@ -49,6 +57,9 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         case damagedFile
         /// Another process kept the database locked, which an engine's lock should have prevented.
         case heldElsewhere
+        /// Another engine has started a later term.
+        case fenced
+        case unreachable
         case other
     }
 
@@ -82,6 +93,31 @@ extension StoreError {
 
     package static func unknownRun(_ run: String) -> Self {
         Self(.unknownRun(run), "there is no run '\(run)' in this store")
+    }
+
+    package static func duplicateRun(_ run: String) -> Self {
+        Self(.duplicateRun(run), "there is already a run '\(run)' in this store")
+    }
+
+    package static let alertAnswered = Self(.alertAnswered, "its alert has already been handled or has resolved")
+
+    package static func changedElsewhere(run: String) -> Self {
+        Self(
+            .writeFailed(.heldElsewhere),
+            "run \(run) was changed by another process while this engine held the store's lock; stop the other process"
+        )
+    }
+
+    package static func readOnly(_ store: String) -> Self {
+        Self(.readOnly, "the store \(store) was opened read-only")
+    }
+
+    package static func migrated(_ store: String, to destination: String) -> Self {
+        Self(.migrated, "the store \(store) was migrated to \(destination); change 'store:' in the configuration to use that")
+    }
+
+    package static func notEmpty(_ store: String) -> Self {
+        Self(.notEmpty, "\(store) already holds a store, and was not changed; the target must be empty")
     }
 
     package static func invalid(_ message: String) -> Self {

@@ -26,9 +26,10 @@ enum Connection {
     }
 
     /// Opens a read-only connection that never checkpoints, so it is safe beside a running engine.
-    static func reading(from path: String) throws -> DatabaseQueue {
+    static func reading(from path: String, keepsTransactions: Bool = false) throws -> DatabaseQueue {
         var configuration = self.common(label: "selfheal.reader")
         configuration.readonly = true
+        configuration.allowsUnsafeTransactions = keepsTransactions
         configuration.prepareDatabase { try $0.execute(sql: "PRAGMA query_only = 1") }
         let database = try DatabaseQueue(path: path, configuration: configuration)
         let found = try database.read { try StoreSchema.inspect($0, path: path) }

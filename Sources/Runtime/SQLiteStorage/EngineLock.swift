@@ -2,15 +2,22 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
-import RunStorage
+package import RunStorage
 import Synchronization
 
 /// The exclusive lock of a store's engine, held until it is released or deinitialized.
 ///
 /// The kernel drops the lock however the process exits. The file is never removed, because two engines could then lock
 /// different files with the same name.
-final class EngineLock: Sendable {
+package final class EngineLock: Sendable {
     private let descriptor: Mutex<Int32?>
+
+    /// Creates a store's directory if needed, checks its permissions, and locks it.
+    package convenience init(directory path: String) throws(StoreError) {
+        let directory = StoreDirectory(path: path)
+        try directory.prepare()
+        try self.init(directory)
+    }
 
     init(_ directory: StoreDirectory) throws(StoreError) {
         let descriptor = open(directory.lock, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0o600)
@@ -37,7 +44,7 @@ final class EngineLock: Sendable {
         self.release()
     }
 
-    func release() {
+    package func release() {
         let held = self.descriptor.withLock { descriptor in
             defer { descriptor = nil }
             return descriptor

@@ -10,87 +10,6 @@ import RunStorage
 /// Refusals, such as a sequence conflict or an unknown run, are returned, because they affect only one caller and the
 /// transaction continues. SQLite errors are thrown, because they affect the whole store.
 struct JournalWriter {
-    /// A write that a caller wants to make durable.
-    enum Work: Sendable {
-        /// Creates a run, together with the answer to its alert, if any, and its settings.
-        case createRun(RunRow, first: [JournalRecord], answering: Int64? = nil, settings: [StoreSetting] = [])
-        case append([JournalRecord], RunUpdate?)
-        case setSetting(key: String, value: String)
-        case acceptAlerts([AlertRow], @Sendable ([Int64?]) -> Void)
-        case answerAlerts([Int64], String)
-        case resolveAlerts([AlertEnd], String, @Sendable ([Bool]) -> Void)
-        case pruneAlerts(before: Int64)
-        case pruneRun(Int64, @Sendable (Bool) -> Void)
-        case pruneTombstones(before: Int64)
-        case pruneAudit(ClosedRange<Int64>, StoreSetting)
-        /// Appends to the audit log, unless the other work is refused.
-        indirect case audited(Work?, [AuditRow])
-        /// Changes the outbox, unless the other work is refused.
-        indirect case notifying(Work?, OutboxChanges)
-        case pruneOutbox(before: Int64, keeping: Int)
-
-        /// The alerts that this work answers.
-        var answeredAlerts: [Int64] {
-            switch self {
-            case .createRun(_, _, let alert, _): alert.map { [$0] } ?? []
-            case .answerAlerts(let numbers, _): numbers
-            case .audited(let work, _), .notifying(let work, _): work?.answeredAlerts ?? []
-            default: []
-            }
-        }
-
-        /// Whether it may join an open transaction ahead of earlier alerts.
-        ///
-        /// Work on alerts keeps its order.
-        var mayJoin: Bool {
-            switch self {
-            case .createRun, .append, .setSetting, .answerAlerts: true
-            case .acceptAlerts, .resolveAlerts, .pruneAlerts, .pruneRun, .pruneTombstones, .pruneAudit, .pruneOutbox:
-                false
-            case .audited(let work, _), .notifying(let work, _): work?.mayJoin ?? true
-            }
-        }
-
-        /// Its share of a transaction.
-        var weight: Weight {
-            switch self {
-            case .createRun(let row, let first, _, let settings):
-                Weight(first) + Weight(records: 1 + settings.count, bytes: row.plan.count + row.source.utf8.count)
-            case .append(let records, _): Weight(records)
-            case .setSetting(_, let value): Weight(records: 1, bytes: value.utf8.count)
-            case .acceptAlerts(let rows, _):
-                Weight(records: rows.count, bytes: rows.reduce(0) { $0 + $1.body.utf8.count })
-            case .answerAlerts(let numbers, _): Weight(records: numbers.count, bytes: 0)
-            case .resolveAlerts(let ends, _, _): Weight(records: ends.count, bytes: 0)
-            case .pruneRun: Weight(records: PruningWriter.recordsPerSlice, bytes: 0)
-            case .pruneAudit(let numbers, _): Weight(records: numbers.count, bytes: 0)
-            case .audited(let work, let rows):
-                // The rows of other work do not count as records, so that they do not cause more transactions.
-                (work?.weight ?? Weight(records: rows.count, bytes: 0))
-                    + Weight(records: 0, bytes: rows.reduce(0) { $0 + ($1.body?.utf8.count ?? 0) })
-            case .notifying(let work, let changes):
-                (work?.weight ?? Weight(records: 1 + changes.added.count + changes.updated.count, bytes: 0))
-                    + Weight(records: 0, bytes: changes.added.reduce(0) { $0 + $1.message.text.utf8.count })
-            case .pruneAlerts, .pruneTombstones, .pruneOutbox:
-                Weight(records: JournalLimits.recordsPerTransaction, bytes: 0)
-            }
-        }
-    }
-
-    /// The size of a transaction or of a part of one.
-    struct Weight: Hashable {
-        var records: Int
-        var bytes: Int
-
-        static func + (left: Weight, right: Weight) -> Weight {
-            Weight(records: left.records + right.records, bytes: left.bytes + right.bytes)
-        }
-
-        var fitsTransaction: Bool {
-            self.records <= JournalLimits.recordsPerTransaction && self.bytes <= JournalLimits.bytesPerTransaction
-        }
-    }
-
     /// The end of a run's record chain.
     private struct Tail {
         var number: Int64
@@ -103,7 +22,7 @@ struct JournalWriter {
     /// It is valid because this is the only writer, and every transaction also checks it against the store.
     private var tails: [String: Tail] = [:]
 
-    mutating func perform(_ work: Work, in database: Database) throws -> StoreError? {
+    mutating func perform(_ work: StoreWrite, in database: Database) throws -> StoreError? {
         switch work {
         case .createRun(let row, let first, let alert, let settings):
             if let refusal = try self.create(row, first: first, answering: alert, in: database) {
@@ -146,15 +65,15 @@ struct JournalWriter {
         in database: Database
     ) throws -> StoreError? {
         let run = row.summary
-        if let gap = Self.gap(in: first, after: 0, of: run.id) {
+        if let gap = first.gap(after: 0, of: run.id) {
             return gap
         }
         let sql = "SELECT count(*) FROM run WHERE id = ?"
         if alert != nil, try Int.fetchOne(database.cachedStatement(sql: sql), arguments: [run.id]) ?? 0 > 0 {
-            return StoreError(.duplicateRun(run.id), "there is already a run '\(run.id)' in this store")
+            return .duplicateRun(run.id)
         }
         if let alert, try !AlertInbox.answer(alert, by: run.id, in: database) {
-            return StoreError(.alertAnswered, "its alert has already been handled or has resolved")
+            return .alertAnswered
         }
         let checksum = RecordChecksum.start(of: run)
         let insert = try PreparedWrite(Self.insertRun, in: database)
@@ -171,7 +90,7 @@ struct JournalWriter {
         try insert.bind(Int64(bitPattern: checksum), at: 12)
         try insert.execute()
         guard database.changesCount == 1 else {
-            return StoreError(.duplicateRun(run.id), "there is already a run '\(run.id)' in this store")
+            return .duplicateRun(run.id)
         }
         let number = database.lastInsertedRowID
         let inventory = try row.inventory.map { try Self.number(of: $0, in: database) }
@@ -209,7 +128,7 @@ struct JournalWriter {
         guard let tail = try self.tail(of: run, in: database) else {
             return .unknownRun(run)
         }
-        if let gap = Self.gap(in: records, after: tail.sequence, of: run) {
+        if let gap = records.gap(after: tail.sequence, of: run) {
             return gap
         }
         var checksum = tail.checksum
@@ -250,11 +169,7 @@ struct JournalWriter {
         }
         try statement.execute()
         guard database.changesCount == 1 else {
-            throw StoreError(
-                .writeFailed(.heldElsewhere),
-                "run \(run) was changed by another process while this engine held the store's lock; stop the "
-                    + "other process"
-            )
+            throw StoreError.changedElsewhere(run: run)
         }
         if update?.outcome == nil {
             self.remember(run, next)
@@ -290,20 +205,6 @@ struct JournalWriter {
         self.tails[run] = tail
     }
 
-    /// Returns an error unless the records follow `last` without a gap.
-    ///
-    /// A batch is written only if all of it fits.
-    private static func gap(in records: [JournalRecord], after last: Int64, of run: String) -> StoreError? {
-        var due = last + 1
-        for record in records {
-            guard record.sequence == due else {
-                return .sequenceConflict(run: run, expected: due, found: record.sequence)
-            }
-            due += 1
-        }
-        return nil
-    }
-
     private static let insertRun = """
         INSERT INTO run (id, runbook, title, plan_digest, requested_by, created_at, parameters, locks, state, outcome,
             updated_at, sequence, checksum)
@@ -322,10 +223,4 @@ struct JournalWriter {
         UPDATE run SET sequence = ?1, checksum = ?2, updated_at = ?5, state = ?6, outcome = ?7
         WHERE number = ?3 AND sequence = ?4
         """
-}
-
-extension JournalWriter.Weight {
-    init(_ records: [JournalRecord]) {
-        self.init(records: max(1, records.count), bytes: records.reduce(0) { $0 + $1.body.count })
-    }
 }

@@ -3,55 +3,9 @@
 
 import GRDB
 package import RunStorage
-import Synchronization
 
 /// Stores alerts until they are answered, and for a while longer for deduplication.
 extension SQLiteStore {
-    /// Persists alerts, and returns each one's number, or `nil` for a duplicate.
-    ///
-    /// `beforeFlush` receives the same result on the writer's thread as soon as the rows are written. A run that then
-    /// answers an alert becomes durable only together with it, and shares its flush. The flush waits briefly until each
-    /// alert is answered or passed to ``leaveUnanswered(_:)``.
-    package func acceptAlerts(
-        _ rows: [AlertRow],
-        beforeFlush: (@Sendable ([Int64?]) -> Void)? = nil
-    ) async throws(StoreError) -> [Int64?] {
-        guard rows.count <= JournalLimits.recordsPerAppend else {
-            throw .invalid("\(rows.count) alerts in one call; \(JournalLimits.recordsPerAppend) is the limit")
-        }
-        for row in rows {
-            try WriteValidator.check(row)
-        }
-        let numbers = Box<Int64?>()
-        let writer = try self.writer()
-        try await writer.perform(
-            .acceptAlerts(rows) { taken in
-                numbers.value.withLock { $0 = taken }
-                if let beforeFlush {
-                    writer.expectAnswers(to: taken.compactMap { $0 })
-                    beforeFlush(taken)
-                }
-            }
-        )
-        return numbers.value.withLock { $0 }
-    }
-
-    /// Declares that these new alerts get no answer yet.
-    package func leaveUnanswered(_ numbers: [Int64]) {
-        self.committer?.leaveUnanswered(numbers)
-    }
-
-    /// Persists the reason that these alerts start no run.
-    package func answerAlerts(_ numbers: [Int64], _ answer: String) async throws(StoreError) {
-        try WriteValidator.check(setting: "answer", answer)
-        try await self.writer().perform(.answerAlerts(numbers, answer))
-    }
-
-    /// Marks waiting alerts as expired, so that a repeat is accepted as a new alert.
-    package func expireAlerts(_ numbers: [Int64]) async throws(StoreError) {
-        try await self.answerAlerts(numbers, AlertInbox.expired)
-    }
-
     /// Says for each row whether ``acceptAlerts(_:beforeFlush:)`` would find it a duplicate.
     package func hasAlerts(_ rows: [AlertRow]) async throws(StoreError) -> [Bool] {
         try await self.read { database in
@@ -59,26 +13,9 @@ extension SQLiteStore {
                 sql: "SELECT 1 FROM alert WHERE \(AlertInbox.key) AND answer IS NOT ?"
             )
             return try rows.map {
-                try Int.fetchOne(query, arguments: [$0.runbook, $0.subject, $0.began, AlertInbox.expired]) != nil
+                try Int.fetchOne(query, arguments: [$0.runbook, $0.subject, $0.began, AlertRow.expired]) != nil
             }
         }
-    }
-
-    /// Answers the waiting alerts that have resolved, and returns whether each resolution was new.
-    @discardableResult
-    package func resolveAlerts(_ ends: [AlertEnd], _ answer: String) async throws(StoreError) -> [Bool] {
-        for row in ends.flatMap(\.known) + ends.compactMap(\.delivery) {
-            try WriteValidator.check(row)
-        }
-        try WriteValidator.check(setting: "answer", answer)
-        let areNew = Box<Bool>()
-        try await self.writer().perform(.resolveAlerts(ends, answer) { found in areNew.value.withLock { $0 = found } })
-        return areNew.value.withLock { $0 }
-    }
-
-    /// Prunes the answered alerts that arrived before `moment`.
-    package func pruneAlerts(before moment: Int64) async throws(StoreError) {
-        try await self.writer().perform(.pruneAlerts(before: moment))
     }
 
     /// Returns all unanswered alerts, in arrival order.
@@ -129,16 +66,10 @@ extension SQLiteStore {
             return Dictionary(alerts) { first, _ in first }
         }
     }
-
-    private final class Box<Element: Sendable>: Sendable {
-        let value = Mutex<[Element]>([])
-    }
 }
 
 /// The writer's operations on the alert table.
 enum AlertInbox {
-    /// The stored answer of an expired alert.
-    static let expired = "expired"
     static let key = "runbook = ? AND subject = ? AND began = ?"
 
     static func take(_ rows: [AlertRow], in database: Database) throws -> [Int64?] {
@@ -155,7 +86,7 @@ enum AlertInbox {
             }
             if row.isRepeated {
                 try database.cachedStatement(sql: "DELETE FROM alert WHERE \(self.key) AND answer = ?")
-                    .execute(arguments: [row.runbook, row.subject, row.began, self.expired])
+                    .execute(arguments: [row.runbook, row.subject, row.began, AlertRow.expired])
                 try database.cachedStatement(sql: "UPDATE alert SET body = ? WHERE \(self.key) AND answer IS NULL")
                     .execute(arguments: [row.body, row.runbook, row.subject, row.began])
             }
@@ -217,7 +148,7 @@ enum AlertInbox {
             try self.answer(open.filter { end.ends($0[1]) }.map { $0[0] }, answer, in: database)
             for row in end.known {
                 try database.cachedStatement(sql: "UPDATE alert SET answer = ? WHERE \(self.key) AND answer = ?")
-                    .execute(arguments: [answer, row.runbook, row.subject, row.began, self.expired])
+                    .execute(arguments: [answer, row.runbook, row.subject, row.began, AlertRow.expired])
             }
             for runbook in end.reopens {
                 try database.cachedStatement(sql: "UPDATE alert SET began = 'resolved ' || number WHERE \(self.key)")

@@ -2,27 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GRDB
-package import Outbox
 package import RunStorage
 
 /// Stores the audit log.
 extension SQLiteStore {
-    package func appendAudit(
-        _ rows: [AuditRow],
-        with setting: StoreSetting? = nil,
-        outbox: OutboxChanges = OutboxChanges()
-    ) async throws(StoreError) {
-        guard let setting else {
-            return try await self.writer().perform(.audited(nil, rows), with: outbox)
-        }
-        try WriteValidator.check(setting: setting.key, setting.value)
-        try await self.writer().perform(
-            .audited(.setSetting(key: setting.key, value: setting.value), rows),
-            with: outbox
-        )
-        self.settings?.change([setting])
-    }
-
     package func auditRows(_ range: AuditRange) async throws(StoreError) -> [AuditRow] {
         try await self.read { database in
             // A reader does not migrate the store, but an engine can do so at any time.
@@ -40,16 +23,6 @@ extension SQLiteStore {
                 arguments: [number]
             ).map { AuditRow(number: $0[0], at: $0[1], hash: $0[2], body: $0[3]) }
         }
-    }
-
-    package func pruneAudit(
-        _ numbers: ClosedRange<Int64>,
-        recording row: AuditRow,
-        with setting: StoreSetting
-    ) async throws(StoreError) {
-        try WriteValidator.check(setting: setting.key, setting.value)
-        try await self.writer().perform(.audited(.pruneAudit(numbers, setting), [row]))
-        self.settings?.change([setting])
     }
 }
 

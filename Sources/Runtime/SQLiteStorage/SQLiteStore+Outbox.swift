@@ -8,14 +8,6 @@ package import RunVocabulary
 
 /// Stores the outbox.
 extension SQLiteStore {
-    package func changeOutbox(_ changes: OutboxChanges) async throws(StoreError) {
-        try await self.writer().perform(.notifying(nil, changes))
-    }
-
-    package func pruneOutbox(before moment: Instant, keeping count: Int) async throws(StoreError) {
-        try await self.writer().perform(.pruneOutbox(before: moment.milliseconds, keeping: count))
-    }
-
     package func outbox(_ query: OutboxQuery) async throws(StoreError) -> [OutboxRow] {
         try await self.readOutbox(else: []) { database in
             let (condition, arguments): (String, StatementArguments) =
@@ -83,35 +75,8 @@ extension SQLiteStore {
         }
     }
 
-    /// Decodes a row; a damaged one gets a message that says so, because it must neither vanish nor block the others.
     private static func outboxRow(_ columns: Row) -> OutboxRow {
-        var row: OutboxRow
-        if let decoded: OutboxRow = try? JSONDecoding.decode(from: JSON(parsing: columns["body"] as String)) {
-            row = decoded
-        } else {
-            let message = OutboxMessage(
-                id: "damaged-\(columns["number"] as Int64)",
-                incident: columns["incident"],
-                runbook: "watch",
-                title: "Selfheal: damaged notification",
-                severity: .critical,
-                text: "The stored notification '\(columns["id"] as String)' is damaged. Check the store's disk.",
-                at: Instant(milliseconds: columns["due_at"])
-            )
-            row = OutboxRow(message, to: columns["channel"], origin: .daemon, escalation: columns["escalation"])
-            row.id = columns["id"]
-        }
-        row.number = columns["number"]
-        row.state = OutboxRow.State(rawValue: columns["state"]) ?? .failed
-        row.endedAt = (columns["ended_at"] as Int64?).map { Instant(milliseconds: $0) }
-        return row
-    }
-}
-
-extension GroupCommitter {
-    /// Makes work durable in one transaction with its changes to the outbox.
-    func perform(_ work: JournalWriter.Work, with changes: OutboxChanges) async throws(StoreError) {
-        try await self.perform(changes.isEmpty ? work : .notifying(work, changes))
+        OutboxRow(text: { columns[$0] }, number: { columns[$0] })
     }
 }
 

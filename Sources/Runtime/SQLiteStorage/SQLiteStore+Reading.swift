@@ -5,43 +5,30 @@ import GRDB
 package import RunStorage
 
 extension SQLiteStore {
-    /// A run's records from a sequence number on, oldest first, each one checked against its predecessor.
-    ///
-    /// At most `limit` records, and fewer at ``JournalLimits/recordsPerRead`` and ``JournalLimits/bytesPerRead``: only
-    /// an empty answer means that there are no more. A record that is damaged or missing is an error that names it.
-    package func records(
-        of run: String,
-        from first: Int64 = 1,
-        limit: Int = JournalLimits.recordsPerRead
-    ) async throws(StoreError) -> [JournalRecord] {
-        let limit = min(limit, JournalLimits.recordsPerRead)
-        guard limit > 0 else {
-            return []
-        }
-        return try await self.read { database in
+    package func readRecords(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord] {
+        try await self.read { database in
             guard let row = try Row.fetchOne(database, sql: Self.selectOne, arguments: [run]) else {
                 throw StoreError.unknownRun(run)
             }
-            let head = ChainHead(
-                run: run,
-                number: row["number"],
-                sequence: row["sequence"],
-                checksum: UInt64(bitPattern: row["checksum"]),
-                start: RecordChecksum.start(of: Self.summary(row))
-            )
-            var chain = try RecordChain(head, from: max(first, 1), in: database)
+            let number: Int64 = row["number"]
+            var chain = try RecordChain(of: Self.summary(row), end: row["checksum"], from: first) { sequence in
+                let sql = "SELECT checksum FROM record WHERE run = ? AND sequence = ?"
+                return try Int64.fetchOne(database, sql: sql, arguments: [number, sequence])
+            }
             let rows = try Row.fetchCursor(
                 database,
                 sql: """
                     SELECT sequence, at, kind, body, checksum FROM record
                     WHERE run = ? AND sequence >= ? ORDER BY sequence LIMIT ?
                     """,
-                arguments: [head.number, max(first, 1), limit]
+                arguments: [number, first, limit]
             )
             var records: [JournalRecord] = []
             var bytes = 0
             while bytes < JournalLimits.bytesPerRead, let row = try rows.next() {
-                let record = try chain.check(row)
+                let body: String = row[3]
+                let record = JournalRecord(run: run, sequence: row[0], at: row[1], kind: row[2], body: Array(body.utf8))
+                try chain.check(record, checksum: row[4])
                 bytes += record.body.count
                 records.append(record)
             }
@@ -52,19 +39,11 @@ extension SQLiteStore {
         }
     }
 
-    package func runs(_ filter: RunFilter) async throws(StoreError) -> [RunSummary] {
-        if case .inState(let state) = filter, self.absentStates?.contains(state) ?? false {
-            return []
-        }
-        let changes = self.absentStates?.changes ?? 0
-        let runs = try await self.read { database in
+    package func readRuns(_ filter: RunFilter) async throws(StoreError) -> [RunSummary] {
+        try await self.read { database in
             let (condition, arguments) = Self.condition(filter)
             return try Row.fetchAll(database, sql: Self.selectRun + condition, arguments: arguments).map(Self.summary)
         }
-        if case .inState(let state) = filter, runs.isEmpty {
-            self.absentStates?.add(state, since: changes)
-        }
-        return runs
     }
 
     /// One run with its plan and source.
@@ -97,16 +76,10 @@ extension SQLiteStore {
         }
     }
 
-    package func setting(_ key: String) async throws(StoreError) -> String? {
-        if let known = self.settings?.value(of: key) {
-            return known
-        }
-        let changes = self.settings?.changes ?? 0
-        let value = try await self.read { database in
+    package func readSetting(_ key: String) async throws(StoreError) -> String? {
+        try await self.read { database in
             try String.fetchOne(database, sql: "SELECT value FROM setting WHERE key = ?", arguments: [key])
         }
-        self.settings?.keep(key, value, since: changes)
-        return value
     }
 
     private static let selectRun = """
@@ -117,10 +90,6 @@ extension SQLiteStore {
 
     /// Excludes runs that are being pruned, which may be incomplete.
     private static let selectOne = selectRun + " WHERE id = ? AND state <> 'forgotten'"
-
-    private static let unfinishedStates = [
-        "running", "waiting_for_lock", "waiting_for_approval", "in_doubt", "stopped",
-    ]
 
     private static func pageCondition(
         before: String?,
@@ -136,7 +105,7 @@ extension SQLiteStore {
         }
         if let runbooks {
             // The plus keeps SQLite from preferring the runbook's index to that of a rare state.
-            let isRare = state.map((Self.unfinishedStates + [RunFilter.unfinishedState, "ended_in_doubt"]).contains)
+            let isRare = state.map((RunFilter.unfinishedStates + [RunFilter.unfinishedState, "ended_in_doubt"]).contains)
             sql += " AND \(isRare == true ? "+" : "")runbook IN (\(databaseQuestionMarks(count: runbooks.count)))"
             arguments += StatementArguments(runbooks)
         }
@@ -146,7 +115,7 @@ extension SQLiteStore {
         case RunFilter.unfinishedState: sql += " AND outcome IS NULL"
         case "ended": sql += " AND state = 'ended'"
         case "ended_in_doubt": sql += " AND state = 'ended_in_doubt'"
-        case let state? where Self.unfinishedStates.contains(state):
+        case let state? where RunFilter.unfinishedStates.contains(state):
             sql += " AND outcome IS NULL AND state = ?"
             arguments += [state]
         default:
@@ -179,22 +148,7 @@ extension SQLiteStore {
     }
 
     private static func summary(_ row: Row) -> RunSummary {
-        let locks: String = row["locks"]
-        var run = RunSummary(
-            id: row["id"],
-            runbook: row["runbook"],
-            title: row["title"],
-            planDigest: row["plan_digest"],
-            requestedBy: row["requested_by"],
-            createdAt: row["created_at"],
-            parameters: row["parameters"],
-            locks: locks.split(separator: "\n").map(String.init),
-            state: row["state"],
-            outcome: row["outcome"],
-            updatedAt: row["updated_at"]
-        )
-        run.recordCount = row["sequence"]
-        return run
+        RunSummary(text: { row[$0] }, number: { row[$0] })
     }
 
     /// Runs `body` in a snapshot on the reader's queue.

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import GRDB
-package import Outbox
 package import RunStorage
 
 /// The embedded store, which keeps every run's plan, state and records in one SQLite file.
@@ -10,7 +9,7 @@ package import RunStorage
 /// One process at a time is the directory's *engine* and may write. Any number may read, with or without an engine.
 /// Once ``append(_:runUpdate:audit:outbox:)`` returns, its records survive a power loss, because every commit flushes the log
 /// (`journal_mode=WAL` and `synchronous=FULL`, both verified after opening).
-package final class SQLiteStore: Store {
+package final class SQLiteStore: QueuedStore {
     package enum Mode: Hashable, Sendable {
         /// Takes the directory's lock, creates or migrates the store, and starts a new term.
         case engine
@@ -31,8 +30,8 @@ package final class SQLiteStore: Store {
     let reader: DatabaseQueue
     let gate = ReaderGate()
     /// Only an engine has caches, because a reader would miss the engine's writes.
-    let settings: SettingCache?
-    let absentStates: EmptyStateCache?
+    package let settings: SettingCache?
+    package let absentStates: EmptyStateCache?
     let committer: GroupCommitter?
     private let lock: EngineLock?
 
@@ -77,8 +76,7 @@ package final class SQLiteStore: Store {
     }
 
     private static func openEngine(_ directory: StoreDirectory, faults: StoreFaults) throws(StoreError) -> SQLiteStore {
-        try directory.prepare()
-        let lock = try EngineLock(directory)
+        let lock = try EngineLock(directory: directory.path)
         try directory.createDatabase()
         do {
             #if DEBUG
@@ -86,6 +84,7 @@ package final class SQLiteStore: Store {
             #else
             let database = try Connection.writing(to: directory.database, pageLimit: nil)
             #endif
+            try database.read { try StoreSchema.refuseIfMigrated($0, path: directory.database) }
             let term = try database.write { try StoreSchema.startTerm($0) }
             return SQLiteStore(
                 directory,
@@ -107,6 +106,7 @@ package final class SQLiteStore: Store {
         }
         do {
             let reader = try Connection.reading(from: directory.database)
+            try reader.read { try StoreSchema.refuseIfMigrated($0, path: directory.database) }
             let term = try reader.read { try StoreSchema.term($0) }
             return SQLiteStore(directory, mode: .readOnly, term: term, reader: reader, committer: nil, lock: nil)
         } catch {
@@ -126,63 +126,16 @@ package final class SQLiteStore: Store {
 // MARK: - Writing
 
 extension SQLiteStore {
-    /// Creates a run and its first records in one transaction.
-    ///
-    /// If an alert is given, the run becomes its answer in the same transaction, and an alert that is already answered
-    /// is refused. The `settings` are also written in that transaction, as by ``setSetting(_:to:)``.
-    package func createRun(
-        _ row: RunRow,
-        first: [JournalRecord] = [],
-        answering alert: Int64? = nil,
-        settings: [StoreSetting] = [],
-        audit: [AuditRow] = [],
-        outbox: OutboxChanges = OutboxChanges()
-    ) async throws(StoreError) {
-        try WriteValidator.check(row)
-        try WriteValidator.check(first, of: row.summary.id)
-        for setting in settings {
-            try WriteValidator.check(setting: setting.key, setting.value)
-        }
-        self.absentStates?.remove(row.summary.state)
-        defer { self.absentStates?.remove(row.summary.state) }
-        try await self.writer().perform(
-            .audited(.createRun(row, first: first, answering: alert, settings: settings), audit),
-            with: outbox
-        )
-        self.settings?.change(settings)
+    package func perform(_ write: StoreWrite) async throws(StoreError) {
+        try await self.writer().perform(write)
     }
 
-    /// Appends records and updates their run, and returns once both are durable.
-    ///
-    /// All records must belong to one run and follow its last record without a gap. Otherwise nothing is written and
-    /// the run must stop. Calls for one run must not overlap. Calls for different runs share transactions. After a
-    /// failed write, every further call fails with the same error.
-    package func append(
-        _ batch: [JournalRecord],
-        runUpdate: RunUpdate? = nil,
-        audit: [AuditRow] = [],
-        outbox: OutboxChanges = OutboxChanges()
-    ) async throws(StoreError) {
-        guard let run = batch.first?.run ?? runUpdate?.run else {
-            return
-        }
-        try WriteValidator.check(batch, of: run)
-        if let runUpdate {
-            try WriteValidator.check(runUpdate, of: run)
-        }
-        self.absentStates?.remove(runUpdate?.state)
-        defer { self.absentStates?.remove(runUpdate?.state) }
-        try await self.writer().perform(
-            audit.isEmpty ? .append(batch, runUpdate) : .audited(.append(batch, runUpdate), audit),
-            with: outbox
-        )
+    package func expectAnswers(to alerts: [Int64]) {
+        self.committer?.queue.expectAnswers(to: alerts)
     }
 
-    /// Persists a value across restarts, such as the freeze.
-    package func setSetting(_ key: String, to value: String) async throws(StoreError) {
-        try WriteValidator.check(setting: key, value)
-        try await self.writer().perform(.setSetting(key: key, value: value))
-        self.settings?.change([StoreSetting(key: key, value: value)])
+    package func leaveUnanswered(_ numbers: [Int64]) {
+        self.committer?.queue.leaveUnanswered(numbers)
     }
 
     /// Moves the write-ahead log into the database file, so that this file alone holds the store.
@@ -198,12 +151,12 @@ extension SQLiteStore {
 
     /// The reason that writes are refused: a write has failed, or the store was closed.
     package var fault: StoreError? {
-        self.committer?.fault
+        self.committer?.queue.fault
     }
 
     func writer() throws(StoreError) -> GroupCommitter {
         guard let committer = self.committer else {
-            throw StoreError(.readOnly, "the store \(self.path) was opened read-only")
+            throw .readOnly(self.path)
         }
         return committer
     }

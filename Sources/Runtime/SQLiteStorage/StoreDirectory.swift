@@ -90,7 +90,7 @@ struct StoreDirectory: Hashable, Sendable {
     /// Flushes a directory's entries to disk.
     ///
     /// A file system that cannot do so is tolerated.
-    private func flush(_ directory: String) {
+    func flush(_ directory: String) {
         let descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else {
             return

@@ -192,6 +192,17 @@ enum StoreSchema {
         return found
     }
 
+    /// Returns the place to which the store was migrated, if it was.
+    static func destination(_ database: Database) throws -> String? {
+        try database.tableExists("migrated") ? String.fetchOne(database, sql: "SELECT destination FROM migrated") : nil
+    }
+
+    static func refuseIfMigrated(_ database: Database, path: String) throws {
+        if let destination = try self.destination(database) {
+            throw StoreError.migrated(path, to: destination)
+        }
+    }
+
     /// Begins a new engine's term.
     static func startTerm(_ database: Database) throws -> UInt64 {
         try database.execute(sql: "UPDATE store SET term = term + 1")

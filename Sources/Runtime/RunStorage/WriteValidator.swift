@@ -1,8 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunStorage
-
 /// Rejects work that the store could not return unchanged, before it is queued.
 enum WriteValidator {
     static func check(_ records: [JournalRecord], of run: String) throws(StoreError) {
@@ -11,7 +9,7 @@ enum WriteValidator {
                 "run \(run): \(records.count) records in one call; \(JournalLimits.recordsPerAppend) is the limit"
             )
         }
-        let bytes = JournalWriter.Weight(records).bytes
+        let bytes = StoreWrite.Weight(records).bytes
         guard bytes <= JournalLimits.bytesPerAppend else {
             throw .invalid("run \(run): \(bytes) bytes in one call; \(JournalLimits.bytesPerAppend) is the limit")
         }
@@ -93,7 +91,7 @@ enum WriteValidator {
         }
     }
 
-    /// Checks that text is UTF-8 without zero bytes, at which some SQLite functions would truncate it.
+    /// Checks that text is UTF-8 without zero bytes, at which SQLite may truncate it and which PostgreSQL refuses.
     private static func checkText(_ name: String, _ bytes: [UInt8]) throws(StoreError) {
         guard !bytes.contains(0), String(validating: bytes, as: UTF8.self) != nil else {
             throw .invalid("\(name) is not UTF-8 text, or contains a zero byte")

@@ -1,14 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunStorage
 import Synchronization
 
 /// The engine's cache of settings, needed because the freeze is checked before each command.
 ///
 /// Only the engine changes settings, and only durable values are cached. A value that was read during a write is not
 /// cached, because it may be stale.
-final class SettingCache: Sendable {
+package final class SettingCache: Sendable {
     fileprivate struct State {
         var values: [String: String?] = [:]
         var changes = 0
@@ -20,6 +19,8 @@ final class SettingCache: Sendable {
     fileprivate static let limit = 1_000
 
     private let state = Mutex(State())
+
+    package init() {}
 
     /// Returns `nil` if the key is not cached, `.some(nil)` if the setting is known to be absent, or else its value.
     func value(of key: String) -> String?? {

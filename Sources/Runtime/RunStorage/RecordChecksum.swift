@@ -1,8 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunStorage
-
 /// A running 64-bit checksum over a run's records.
 ///
 /// Each record's checksum continues the previous one, and the first starts from the run's immutable fields. Reading a
@@ -12,7 +10,7 @@ import RunStorage
 /// Each step is a bijection of the state for a given word, and of the word for a given state. A change within one word
 /// is always detected, and any other change is missed with probability 2⁻⁶⁴. The constants are part of the file format
 /// and never change.
-struct RecordChecksum: Hashable, Sendable {
+package struct RecordChecksum: Hashable, Sendable {
     private(set) var value: UInt64
 
     init(continuing value: UInt64) {
@@ -59,7 +57,7 @@ struct RecordChecksum: Hashable, Sendable {
 
 extension RecordChecksum {
     /// Returns the start of a run's chain, which binds the records to the run's immutable fields.
-    static func start(of run: RunSummary) -> UInt64 {
+    package static func start(of run: RunSummary) -> UInt64 {
         var checksum = RecordChecksum(continuing: 0x5365_6C66_6865_616C)
         for text in [run.id, run.runbook, run.title, run.planDigest, run.requestedBy, run.parameters] + run.locks {
             checksum.add(text)
@@ -69,7 +67,7 @@ extension RecordChecksum {
     }
 
     /// The checksum of a record that follows one whose checksum was `previous`.
-    static func next(after previous: UInt64, _ record: JournalRecord) -> UInt64 {
+    package static func next(after previous: UInt64, _ record: JournalRecord) -> UInt64 {
         var checksum = RecordChecksum(continuing: previous)
         checksum.add(record.run)
         checksum.add(record.sequence)

@@ -7,13 +7,15 @@ import Synchronization
 ///
 /// The engine checks for runs in doubt before each start, and scanning thousands of runs for none would dominate that
 /// cost.
-final class EmptyStateCache: Sendable {
+package final class EmptyStateCache: Sendable {
     private struct State {
         var absent: Set<String> = []
         var changes = 0
     }
 
     private let state = Mutex(State())
+
+    package init() {}
 
     func contains(_ name: String) -> Bool {
         self.state.withLock { $0.absent.contains(name) }
