@@ -194,9 +194,9 @@ let package = Package(
             [
                 "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
                 "HTTPRequests", "HostCommands", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox",
-                "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage",
-                "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient",
-                "SelfhealConfiguration", "SocketAPI", "SystemIO",
+                "PostgresStorage", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
+                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]
         ),
         module(
@@ -294,7 +294,7 @@ let package = Package(
         executable(
             "Benchmarks/EngineBenchmark",
             [
-                "HostCommands", "LiveProbes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
+                "HostCommands", "LiveProbes", "Outbox", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
                 "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient",
                 "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]

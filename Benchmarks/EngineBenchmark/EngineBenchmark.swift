@@ -20,6 +20,7 @@ enum EngineBenchmark {
                EngineBenchmark ledger STEPS MS                 print one whose steps write to the file $LEDGER
 
         The journal is made in FOLDER (default: a folder of its own in the temporary folder) and removed afterwards.
+        FOLDER can also be the postgres:// URL of a scratch database, which keeps the runs.
         """
 
     /// The maximum count.

@@ -2,13 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import Outbox
 import RunCore
 import RunExecutor
 import RunPlan
 import RunPorts
 import RunStorage
 import RunVocabulary
-import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
 import SystemIO
@@ -39,16 +39,21 @@ struct StepsBenchmark {
         self.planDigest = self.plan.digest
     }
 
-    func measure(in directory: String?) async throws -> Measurement.Figures {
-        let directory = directory ?? "/tmp/selfheal-benchmark-\(getpid())"
+    /// Measures with the journal in a directory, or in the database of a `postgres://` URL, which keeps the runs.
+    func measure(in place: String?) async throws -> Measurement.Figures {
+        let isDatabase = ["postgres://", "postgresql://"].contains { place?.hasPrefix($0) == true }
+        let directory = (isDatabase ? nil : place) ?? "/tmp/selfheal-benchmark-\(getpid())"
         defer { Self.removeStore(in: directory) }
         Self.removeStore(in: directory)
-        let store = try SQLiteStore.open(directory: directory, mode: .engine)
-        try await self.execute("warm-up", in: store)
+        var configuration = SelfhealConfiguration()
+        configuration.storeDirectory = directory
+        configuration.storePostgres = isDatabase ? place.map { Secret($0) } : nil
+        let store = try await StoreAccess.open(configuration, for: .writing)
+        try await self.execute("warm-up-\(store.term)", in: store)
         let measurement = Measurement.begin()
         try await withThrowingTaskGroup { group in
             for number in 0..<self.runs {
-                group.addTask { try await self.execute("run-\(number)", in: store) }
+                group.addTask { try await self.execute("run-\(store.term)-\(number)", in: store) }
             }
             try await group.waitForAll()
         }
@@ -58,7 +63,7 @@ struct StepsBenchmark {
         return figures
     }
 
-    private func execute(_ name: String, in store: SQLiteStore) async throws {
+    private func execute(_ name: String, in store: any Store) async throws {
         let clock = SystemWallClock()
         let binding = RunBinding(
             run: RunID(name),
@@ -67,7 +72,7 @@ struct StepsBenchmark {
             inventory: Inventory(clusterName: "benchmark", clusterID: "", nodes: self.nodes, services: []),
             requestedBy: "benchmark"
         )
-        try await store.createRun(self.row(of: binding, at: clock.now))
+        try await store.createRun(self.row(of: binding, at: clock.now), first: [], answering: nil, settings: [], audit: [], outbox: OutboxChanges())
         let driver = RunDriver(
             binding: binding,
             dependencies: .idle(

@@ -75,6 +75,10 @@ extension HostFinding {
 extension StoreFinding {
     fileprivate var json: JSON {
         var members = [JSONMember("folder", .string(self.facts.directory))]
+        if let database = self.facts.database {
+            members.append(JSONMember("postgres", .string(database)))
+            members.append(JSONMember("leader", self.facts.leader.map { .string($0) } ?? .null))
+        }
         if case .there(let schema, let runs, let unfinished, let inDoubt) = self.facts.state {
             members += [
                 JSONMember("schema", .int(Int64(schema))), JSONMember("runs", .int(Int64(runs))),

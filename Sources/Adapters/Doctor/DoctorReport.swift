@@ -20,6 +20,11 @@ package struct StoreFacts: Hashable, Sendable {
     package var freeBytes: Int64?
     /// A description of the active freeze, with its author, time and reason.
     package var freeze: String?
+    /// The name of the PostgreSQL database, if the store is one, and the instance that leads it.
+    package var database: String?
+    package var leader: String?
+    /// Further problems, each with its fix.
+    package var problems: [String] = []
 
     package init(directory: String, state: State, engine: Int32? = nil, freeBytes: Int64? = nil, freeze: String? = nil)
     {
@@ -50,7 +55,7 @@ package struct StoreFinding: Hashable, Sendable {
             self.findings.append(Finding("store", .wrong, detail, remedy: "set another directory in 'store:'"))
         case .missing(_, true):
             self.findings.append(
-                Finding("store", .note, "\(facts.directory) will be created when the first run starts")
+                Finding("store", .note, "\(facts.database.map { "the store in \($0)" } ?? facts.directory) will be created when the first run starts")
             )
         case .there(_, _, let unfinished, let inDoubt):
             if inDoubt > 0 {
@@ -60,12 +65,13 @@ package struct StoreFinding: Hashable, Sendable {
                     + "settle RUN STEP'"
                 self.findings.append(Finding("store", .wrong, "\(what) ended with a command in doubt", remedy: remedy))
             }
-            if unfinished > 0, facts.engine == nil {
+            if unfinished > 0, facts.engine == nil, facts.leader == nil {
                 let what = unfinished == 1 ? "a run is unfinished" : "\(unfinished) runs are unfinished"
                 let remedy = "continue with 'selfheal resume', or stop with 'selfheal cancel RUN'"
                 self.findings.append(Finding("store", .wrong, "\(what), and no engine is running", remedy: remedy))
             }
         }
+        self.findings += facts.problems.map { Finding("store", .wrong, message: $0) }
         if let freeze = facts.freeze {
             let detail = "\(freeze); commands that change anything are refused"
             self.findings.append(Finding("store", .note, detail, remedy: "run 'selfheal unfreeze' to lift the freeze"))
@@ -96,8 +102,9 @@ package struct StoreFinding: Hashable, Sendable {
                 parts.append("\(inDoubt) in doubt")
             }
         }
-        parts.append(self.facts.engine.map { "engine: process \($0)" } ?? "no engine running")
-        if let free = self.facts.freeBytes {
+        let leader = self.facts.leader.map { "leader: \($0)" }
+        parts.append(leader ?? self.facts.engine.map { "engine: process \($0)" } ?? "no engine running")
+        if let free = self.facts.freeBytes, self.facts.database == nil {
             parts.append("\(ByteCount.text(free)) free")
         }
         return parts.joined(separator: ", ")

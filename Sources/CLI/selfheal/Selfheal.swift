@@ -27,7 +27,7 @@ struct Selfheal: AsyncParsableCommand {
                 name: "Setup",
                 subcommands: [
                     Init.self, InventoryCommand.self, ConfigCommand.self, DoctorCommand.self, ProbeCommand.self,
-                    Notify.self,
+                    Notify.self, StoreCommand.self,
                 ]
             ),
             CommandGroup(

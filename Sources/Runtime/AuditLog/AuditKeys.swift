@@ -10,6 +10,11 @@ import RunVocabulary
 ///
 /// Each line of a file is a key in Base64, and the first is the current one.
 package struct AuditKeys: Hashable, Sendable {
+    package enum Kind: String, Sendable {
+        case signing
+        case encryption
+    }
+
     private static let keyBytes = 32
 
     private let directory: String
@@ -18,10 +23,23 @@ package struct AuditKeys: Hashable, Sendable {
         self.directory = directory
     }
 
-    package var encryptionFile: String { "\(self.directory)/audit-encryption.key" }
+    package var encryptionFile: String { self.file(.encryption) }
+
+    package func file(_ kind: Kind) -> String {
+        "\(self.directory)/audit-\(kind.rawValue).key"
+    }
+
+    /// Returns a hash of each key in a file, which identifies the key without revealing it.
+    package func fingerprints(_ kind: Kind, creating: Bool) throws(AuditFailure) -> [String] {
+        if creating {
+            try self.createIfMissing(self.file(kind))
+        }
+        let keys = access(self.file(kind), F_OK) == 0 ? try Self.read(self.file(kind)) : []
+        return keys.map { ContentDigest(of: Array("selfheal audit key\n".utf8) + $0.reveal()).hexadecimal }
+    }
 
     package func signer() throws -> CheckpointSigner {
-        let path = "\(self.directory)/audit-signing.key"
+        let path = self.file(.signing)
         try self.createIfMissing(path)
         return try CheckpointSigner(seed: Self.read(path)[0])
     }

@@ -33,6 +33,8 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         case migrated
         /// The target of a copy already holds data.
         case notEmpty
+        /// The audit keys of this instance differ from those of the others.
+        case wrongAuditKey
         /// The records do not follow the run's last one; that run must stop.
         case sequenceConflict(run: String, expected: Int64, found: Int64)
         /// A record is corrupt or missing.

@@ -18,7 +18,6 @@ package import RunPorts
 import RunReports
 package import RunStorage
 package import RunVocabulary
-import SQLiteStorage
 import SSHClient
 package import SelfhealConfiguration
 import SocketAPI
@@ -83,10 +82,12 @@ package final class Engine: Sendable {
 
     /// Locks the store and starts listening for operators.
     ///
+    /// The engine takes over `store`, which must be open for writing. Without one it opens SQLite.
+    ///
     /// - Throws: ``EngineError`` if another engine holds the store, if it cannot be written, or if a channel is
     ///   invalid.
-    package static func open(_ configuration: SelfhealConfiguration) throws(EngineError) -> Engine {
-        let engine = try Engine(configuration)
+    package static func open(_ configuration: SelfhealConfiguration, store: (any Store)? = nil) throws(EngineError) -> Engine {
+        let engine = try Engine(configuration, store: store)
         do {
             let server = try ControlServer.start(
                 path: "\(configuration.storeDirectory)/\(self.socketName)",
@@ -110,9 +111,9 @@ package final class Engine: Sendable {
         return engine
     }
 
-    private init(_ configuration: SelfhealConfiguration) throws(EngineError) {
+    private init(_ configuration: SelfhealConfiguration, store: (any Store)?) throws(EngineError) {
         do {
-            self.store = try SQLiteStore.open(directory: configuration.storeDirectory, mode: .engine)
+            self.store = try store ?? StoreAccess.openSQLite(configuration, for: .writing)
             self.auditTrail = try AuditTrail(store: self.store, configuration: configuration)
             try DescriptorLimit.raise(forNodes: configuration.spanningInventory.nodes.count)
             self.prober = try SocketProber()
@@ -150,6 +151,7 @@ package final class Engine: Sendable {
     /// - Throws: ``EngineError`` if a channel is invalid or the store has changed. Nothing is changed in that case.
     package func reconfigure(_ configuration: SelfhealConfiguration) throws(EngineError) {
         guard configuration.storeDirectory == self.configuration.storeDirectory,
+            configuration.storePostgres == self.configuration.storePostgres,
             configuration.storeGroup == self.configuration.storeGroup
         else {
             throw EngineError("changing 'store:' needs a restart")

@@ -23,7 +23,7 @@ package struct EngineError: Error, Hashable, Sendable, CustomStringConvertible {
         case let error as EngineError: self = error
         case let error as StoreError:
             switch error.code {
-            case .unknownRun, .ambiguousRun, .noStore: self.init(error.message, isAnswer: true)
+            case .unknownRun, .ambiguousRun, .noStore, .notEmpty: self.init(error.message, isAnswer: true)
             case .heldByAnotherEngine:
                 self.init(error.message)
                 self.isHeld = true

@@ -7,7 +7,6 @@ import Foundation
 import Glibc
 import RunStorage
 import RunVocabulary
-import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
 
@@ -196,7 +195,8 @@ struct AuditCommand: ParsableCommand {
         _ body: (AuditExporter) async throws -> Value
     ) async throws -> Value {
         do {
-            let store = try SQLiteStore.open(directory: configuration.storeDirectory, mode: .readOnly)
+            let store = try await StoreAccess.open(configuration, for: .reading)
+            try await StoreAccess.requireSharedAuditKeys(configuration)
             return try await body(AuditExporter(store: store, keys: configuration.auditKeys))
         } catch {
             let described = EngineError(describing: error)

@@ -30,7 +30,7 @@ final class DemoDaemon: Sendable {
         _ runbook: Daemon.Runbook
     ) async throws -> DemoDaemon {
         do throws(EngineError) {
-            return DemoDaemon(try Engine.open(configuration.withConsole), runbook)
+            return DemoDaemon(try await Engine.openConfigured(configuration.withConsole), runbook)
         } catch {
             Terminal.printMessage(error.message)
             throw ExitCode.weFailed

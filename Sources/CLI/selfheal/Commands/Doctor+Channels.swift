@@ -22,7 +22,7 @@ extension ChannelFacts {
         let names = configuration.channels.map(\.name)
         let state = StoreState(configuration: configuration)
         let health = await state.read { try await $0.channelHealth(of: names, at: SystemWallClock().now) } ?? []
-        let hasEngine = state.engine != nil
+        let hasEngine = await state.hasEngine()
         return configuration.channels.map { channel in
             let finding: Finding? =
                 switch checks[channel.name] {

@@ -68,10 +68,7 @@ struct DoctorCommand: AsyncParsableCommand {
         let configuration = try all.selectingOrExit(self.cluster.name)
         let clusters = self.cluster.name == nil ? all.perCluster : [configuration]
         async let libraries = Self.libraries()
-        let outlook = await StoreStatus.of(
-            directory: configuration.storeDirectory,
-            doubtful: RunState.endedInDoubt.rawValue
-        )
+        let store = await StoreAccess.inspect(configuration)
         let freeze = await StoreState(configuration: configuration).freeze()
         async let pendingIDs = self.clusterIDs(in: clusters)
         async let complete = ChannelFacts.checking(configuration, within: self.timeout.length.duration)
@@ -81,7 +78,7 @@ struct DoctorCommand: AsyncParsableCommand {
         var examination = DoctorReport(
             libraries: await libraries,
             hosts: hosts.map { HostFinding($0) },
-            store: StoreFinding(StoreFacts(outlook, directory: configuration.storeDirectory, freeze: freeze)),
+            store: StoreFinding(StoreFacts(store, directory: configuration.storeDirectory, freeze: freeze)),
             channels: await complete + others,
             clusterID: clusterIDs.first
         )
@@ -136,7 +133,7 @@ struct DoctorCommand: AsyncParsableCommand {
             throw ExitCode.weFailed
         }
         let visits = HostInspector(client: client, limit: self.timeout.length)
-        let family = await StoredIncarnations.knownFamily(inStoreAt: configuration.storeDirectory)
+        let family = await StoredIncarnations.knownFamily(in: configuration)
         let facts = await visits.visit(nodes, family: family)
         await client.shutDown()
         return facts
@@ -173,7 +170,8 @@ struct DoctorCommand: AsyncParsableCommand {
 }
 
 extension StoreFacts {
-    init(_ outlook: StoreStatus, directory: String, freeze: String?) {
+    init(_ store: StoreInspection, directory: String, freeze: String?) {
+        let outlook = store.status
         let state: State =
             switch outlook.state {
             case .missing(let nearest, let isWritable): .missing(nearest: nearest, isWritable: isWritable)
@@ -188,5 +186,6 @@ extension StoreFacts {
             freeBytes: outlook.freeBytes,
             freeze: freeze
         )
+        (self.database, self.leader, self.problems) = (store.database, store.leader, store.problems)
     }
 }

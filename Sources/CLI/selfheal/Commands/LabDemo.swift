@@ -201,7 +201,7 @@ struct LabDemo: AsyncParsableCommand {
         noticed: Milliseconds,
         healed: Milliseconds
     ) async throws {
-        let store = try JournalReader.open(configuration)
+        let store = try await JournalReader.open(configuration)
         let (binding, events) = try await store.reporting { store in
             (try await store.binding(of: run), try await store.events(of: run))
         }

@@ -38,7 +38,7 @@ struct NotifyQueue: AsyncParsableCommand {
         }
         if listing.lines.isEmpty {
             Terminal.printMessage("no notifications are queued")
-        } else if listing.hasPending, StoreState(configuration: configuration).engine == nil {
+        } else if listing.hasPending, await !StoreState(configuration: configuration).hasEngine() {
             Terminal.printMessage("no engine is running; 'selfheal serve' delivers the queued notifications")
         }
     }

@@ -88,7 +88,7 @@ struct ReplayCommand: AsyncParsableCommand {
     }
 
     private func recording() async throws -> Recording {
-        let store = try JournalReader.open(
+        let store = try await JournalReader.open(
             try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
         )
         let recording = try await store.reporting { store in

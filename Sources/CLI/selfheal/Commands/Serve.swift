@@ -54,10 +54,11 @@ struct Serve: AsyncParsableCommand {
         target.adopt(self.logging(configuration))
         let log = LogBuffer { target.write($0) }
         let engine: Engine
-        do throws(EngineError) {
-            engine = try Engine.open(configuration)
+        do {
+            try await StoreAccess.requireSharedAuditKeys(configuration)
+            engine = try await Engine.openConfigured(configuration)
         } catch {
-            Terminal.printMessage(error.message)
+            Terminal.printMessage(EngineError(describing: error).message)
             throw ExitCode.weFailed
         }
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())

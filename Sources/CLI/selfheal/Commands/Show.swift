@@ -9,7 +9,6 @@ import RunPorts
 import RunReports
 import RunStorage
 import RunVocabulary
-import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
 import SystemIO
@@ -43,9 +42,9 @@ struct Runs: AsyncParsableCommand {
             return try await client.printRuns(cluster: self.cluster.name, limit: self.limit, self.format)
         }
         let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
-        let store = try JournalReader.open(configuration)
+        let store = try await JournalReader.open(configuration)
         let status = StoreState(configuration: configuration)
-        let isDriven = status.engine != nil
+        let isDriven = await status.hasEngine()
         let home = try configuration.selectingOrExit(self.cluster.name).inventory.home
         let runs = try await store.reporting { store in
             var runs: [(summary: RunSummary, clusters: RunClusters)] = []
@@ -114,7 +113,7 @@ struct Show: AsyncParsableCommand {
             return try await client.printRun(self.run, isBrief: self.brief, isAbsolute: self.absolute, self.format)
         }
         let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
-        let store = try JournalReader.open(configuration)
+        let store = try await JournalReader.open(configuration)
         let summary = try await store.reporting { store -> RunSummary? in
             if let prefix = self.run {
                 return try await store.findRun(prefix)
@@ -138,7 +137,7 @@ struct Show: AsyncParsableCommand {
             let clusters = RunClusters(of: binding).json(in: configuration)
             Terminal.output(JSON.object((summary.json.members ?? []) + clusters + details).prettyText)
         case .text:
-            let isDriven = StoreState(configuration: configuration).engine != nil
+            let isDriven = await StoreState(configuration: configuration).hasEngine()
             let style = RunReport.Manner(
                 isBrief: self.brief,
                 isAbsolute: self.absolute,
@@ -159,14 +158,13 @@ struct Show: AsyncParsableCommand {
 struct JournalReader {
     private let store: any Store
 
-    static func open(_ configuration: SelfhealConfiguration) throws -> JournalReader {
+    static func open(_ configuration: SelfhealConfiguration) async throws -> JournalReader {
         do throws(StoreError) {
-            return JournalReader(store: try SQLiteStore.open(directory: configuration.storeDirectory, mode: .readOnly))
+            return JournalReader(store: try await StoreAccess.open(configuration, for: .reading))
         } catch {
             if case .noStore = error.code {
-                Terminal.printMessage(
-                    "there are no runs yet: the directory '\(configuration.storeDirectory)' has no store"
-                )
+                let place = configuration.storePostgres == nil ? "directory '\(configuration.storeDirectory)'" : "database"
+                Terminal.printMessage("there are no runs yet: the \(place) has no store")
                 throw ExitCode.negativeResult
             }
             Terminal.printMessage(error.message)

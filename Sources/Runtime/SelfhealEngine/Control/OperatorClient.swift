@@ -77,13 +77,12 @@ package struct OperatorClient: Sendable {
         _ body: (AuditTrail) async throws -> ControlResult
     ) async throws(EngineError) -> OperatorAnswer {
         do {
-            let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
+            return try await StoreAccess.using(self.configuration, for: .writing) { store in
             let audit = try AuditTrail(store: store, configuration: self.configuration)
-            let answer = try await OperatorAnswer {
+            return try await OperatorAnswer {
                 try await audit.recording(request, by: self.configuration.localPrincipal) { try await body(audit) }
             }
-            await store.close()
-            return answer
+            }
         } catch {
             throw EngineError(describing: error)
         }
@@ -183,7 +182,7 @@ package struct OperatorClient: Sendable {
 
     private func sendToStore(_ request: OperatorRequest) async throws(EngineError) -> OperatorAnswer {
         do {
-            let store = try SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .engine)
+            return try await StoreAccess.using(self.configuration, for: .writing) { store in
             let run = RunID(try await store.findRun(request.run).id)
             let audit = try AuditTrail(store: store, configuration: self.configuration)
             let operatorService = OperatorService(
@@ -203,13 +202,13 @@ package struct OperatorClient: Sendable {
                 }
             }
             let isOver = try await StoredRun(id: run, store: store).machine().outcome
-            await store.close()
             if answer.isDone, answer.digest == nil {
                 answer.text +=
                     isOver.map { "; it has ended: \($0.rawValue)" }
                     ?? "; no engine is running; continue the run with 'selfheal resume \(run)'"
             }
             return answer
+            }
         } catch {
             throw EngineError(describing: error)
         }

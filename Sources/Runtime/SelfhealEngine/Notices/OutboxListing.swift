@@ -4,7 +4,6 @@
 import Outbox
 import RunStorage
 package import RunVocabulary
-import SQLiteStorage
 package import SelfhealConfiguration
 
 /// The rows of the outbox, as `selfheal notify queue` shows them.
@@ -21,7 +20,7 @@ package struct OutboxListing: Sendable {
     ) async throws(EngineError) -> OutboxListing {
         let expiries = Dictionary(configuration.channels.map { ($0.name, $0.delivery.expiry) }) { first, _ in first }
         do throws(StoreError) {
-            let store = try SQLiteStore.open(directory: configuration.storeDirectory, mode: .readOnly)
+            let store = try await StoreAccess.open(configuration, for: .reading)
             let pending = try await store.pendingRows()
             let ended = try await store.outbox(includingEnded ? .latest : .undelivered).filter { $0.state != .pending }
             await store.close()

@@ -23,6 +23,14 @@ package struct StoreState {
         StoreStatus.engine(ofStoreIn: self.configuration.storeDirectory)
     }
 
+    /// Whether an engine owns the store, on this machine or on another.
+    package func hasEngine() async -> Bool {
+        guard self.engine == nil else {
+            return true
+        }
+        return await StoreAccess.leader(self.configuration) != nil
+    }
+
     /// Describes the active freezes: the author, start time and reason of each.
     ///
     /// Returns `nil` if there is no freeze or no store yet.
@@ -33,7 +41,15 @@ package struct StoreState {
 
     /// Describes each active freeze and how to lift it.
     package func freezeNotices() async -> [String] {
-        await self.freezes().list.map { $0.notice(after: $0.status) }
+        do {
+            return try await StoreAccess.using(self.configuration, for: .reading) { store in
+                try await FreezeStore(store: store).current().list.map { $0.notice(after: $0.status) }
+            }
+        } catch let error as StoreError where error.code != .noStore && self.configuration.storePostgres != nil {
+            return ["freezes and recent changes were not checked: \(error.message)"]
+        } catch {
+            return []
+        }
     }
 
     func freezes() async -> Freezes {
@@ -46,12 +62,7 @@ package struct StoreState {
     }
 
     package func read<Value: Sendable>(_ body: (any Store) async throws -> Value) async -> Value? {
-        guard let store = try? SQLiteStore.open(directory: self.configuration.storeDirectory, mode: .readOnly) else {
-            return nil
-        }
-        let value = try? await body(store)
-        await store.close()
-        return value
+        try? await StoreAccess.using(self.configuration, for: .reading, body)
     }
 }
 

@@ -4,7 +4,7 @@
 package import HostCommands
 package import RunStorage
 package import RunVocabulary
-import SQLiteStorage
+package import SelfhealConfiguration
 
 /// Stores the incarnations next to the runs.
 package struct StoredIncarnations: IncarnationMemory {
@@ -72,13 +72,8 @@ package struct StoredIncarnations: IncarnationMemory {
         return fresh
     }
 
-    /// Returns the name of the store in a directory, or `nil` if no engine has sent anything yet.
-    package static func knownFamily(inStoreAt directory: String) async -> String? {
-        guard let store = try? SQLiteStore.open(directory: directory, mode: .readOnly) else {
-            return nil
-        }
-        let family = try? await store.value(for: StateKeys.receiptFamily)
-        await store.close()
-        return family
+    /// Returns the name of the configured store, or `nil` if no engine has sent anything yet.
+    package static func knownFamily(in configuration: SelfhealConfiguration) async -> String? {
+        try? await StoreAccess.using(configuration, for: .reading) { try await $0.value(for: StateKeys.receiptFamily) }
     }
 }

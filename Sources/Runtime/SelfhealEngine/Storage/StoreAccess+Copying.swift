@@ -1,0 +1,100 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import PostgresStorage
+import RunStorage
+import RunVocabulary
+import SQLiteStorage
+package import SelfhealConfiguration
+
+/// The result of `store migrate`.
+package struct StoreMigration: Sendable {
+    package let source: String
+    package let target: String
+    /// The ids of the runs that an engine will resume.
+    package let unfinished: [String]
+}
+
+/// Copies and moves whole stores.
+extension StoreAccess {
+    /// Writes a consistent copy of the configured store to `selfheal.db` in a directory, even while an engine runs.
+    package static func snapshot(_ configuration: SelfhealConfiguration, into directory: String) async throws {
+        if let url = configuration.storePostgres {
+            let source = try await PostgresCopySource(PostgresDatabase(url: url))
+            try await StoreCopy.copy(from: source, to: SQLiteCopyTarget(directory: directory))
+        } else {
+            let source = try SQLiteCopySource(directory: configuration.storeDirectory)
+            try await StoreCopy.copy(from: source, to: SQLiteCopyTarget(directory: directory))
+        }
+    }
+
+    /// Copies the SQLite store in a directory into the configured PostgreSQL database, which must be empty.
+    package static func load(_ directory: String, into configuration: SelfhealConfiguration) async throws {
+        let source = try SQLiteCopySource(directory: directory)
+        try await StoreCopy.copy(from: source, to: PostgresCopyTarget(self.database(of: configuration)))
+    }
+
+    /// Moves the SQLite store in the configured directory to the configured database.
+    package static func migrateToPostgres(_ configuration: SelfhealConfiguration) async throws -> StoreMigration {
+        let database = try self.database(of: configuration)
+        var local = configuration
+        local.storePostgres = nil
+        return try await self.holding(local) {
+            let source = try SQLiteCopySource(directory: local.storeDirectory.absolutePath)
+            let target = try await PostgresCopyTarget(database)
+            try await SharedAuditKeys(configuration, database).require(signing: true)
+            try await self.move(source, to: target)
+            return StoreMigration(source: source.name, target: target.name, unfinished: try await self.unfinished(configuration))
+        }
+    }
+
+    /// Moves the store in the configured database to SQLite in the configured directory.
+    package static func migrateToSQLite(_ configuration: SelfhealConfiguration) async throws -> StoreMigration {
+        let database = try self.database(of: configuration)
+        var local = configuration
+        local.storePostgres = nil
+        guard self.unmigratedStore(configuration) == nil else {
+            throw StoreError.notEmpty(local.storeDirectory)
+        }
+        return try await self.holding(configuration) {
+            let source = try await PostgresCopySource(database)
+            let target = try SQLiteCopyTarget(directory: local.storeDirectory.absolutePath)
+            try await self.move(source, to: target)
+            return StoreMigration(source: source.name, target: target.name, unfinished: try await self.unfinished(local))
+        }
+    }
+
+    /// Keeps engines out of an existing store, or out of the directory if a migration has marked the store already.
+    private static func holding(
+        _ configuration: SelfhealConfiguration,
+        _ body: () async throws -> StoreMigration
+    ) async throws -> StoreMigration {
+        do throws(StoreError) {
+            try await self.open(configuration, for: .reading).close()
+        } catch  where error.code == .migrated {
+            let lock = try EngineLock(directory: configuration.storeDirectory)
+            defer { lock.release() }
+            return try await body()
+        }
+        return try await self.using(configuration, for: .writing) { _ in try await body() }
+    }
+
+    private static func move(_ source: some CopySource, to target: some CopyTarget) async throws(StoreError) {
+        do {
+            try await StoreCopy.move(from: source, to: target)
+        } catch  where error.code != .migrated {
+            throw StoreError(error.code, "\(error.message); nothing was lost, and the same command can be repeated")
+        }
+    }
+
+    private static func unfinished(_ configuration: SelfhealConfiguration) async throws -> [String] {
+        try await self.using(configuration, for: .reading) { try await $0.runs(.unfinished).map(\.id) }
+    }
+
+    private static func database(of configuration: SelfhealConfiguration) throws(StoreError) -> PostgresDatabase {
+        guard let url = configuration.storePostgres else {
+            throw StoreError(.cannotOpen, "the configuration names no database; set 'store.postgres' to its URL")
+        }
+        return try PostgresDatabase(url: url)
+    }
+}
