@@ -420,7 +420,13 @@ let package = Package(
             ["RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary"]
         ),
         tests("PostgresClientTests", ["PostgresClient", "RunVocabulary", "TestSupport"]),
-        tests("SQLiteStorageTests", ["Outbox", "RunStorage", "RunVocabulary", "SQLiteStorage"]),
+        tests(
+            "StoreTests",
+            [
+                "Outbox", "PostgresClient", "PostgresStorage", "RunStorage", "RunVocabulary", "SQLiteStorage",
+                "TestSupport", "selfheal",
+            ]
+        ),
         tests(
             "RunPlanTests",
             ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]

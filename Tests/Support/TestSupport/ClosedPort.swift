@@ -30,6 +30,11 @@ package final class ClosedPort: Sendable {
         self.port = UInt16(bigEndian: address.sin_port)
     }
 
+    /// Lets connections succeed from now on, and leaves them without an answer.
+    package func listenWithoutAnswering() {
+        listen(self.descriptor, SOMAXCONN)
+    }
+
     deinit {
         close(self.descriptor)
     }

@@ -15,6 +15,7 @@ package final class PostgresServer {
     private let directory = "/tmp/selfheal-postgres-\(UUID().uuidString.prefix(8))"
     private let password: String
     private var process: Int32?
+    private var pooler: (process: Int32, port: ClosedPort)?
 
     package var port: UInt16 { self.reserved.port }
     private var data: String { "\(self.directory)/data" }
@@ -57,8 +58,52 @@ package final class PostgresServer {
         }
     }
 
+    /// Creates a certificate for 127.0.0.1 that the server uses with `ssl=on`, and returns its path.
+    package func createCertificate() throws -> String {
+        let (key, certificate) = ("\(self.data)/server.key", "\(self.data)/server.crt")
+        let words =
+            Self.unprivileged + ["/usr/bin/openssl", "req", "-x509", "-nodes", "-newkey", "ed25519", "-subj", "/CN=127.0.0.1"]
+        guard try runProgram(words[0], words.dropFirst() + ["-keyout", key, "-out", certificate]) == 0 else {
+            throw Failure(description: "openssl could not create a certificate")
+        }
+        return certificate
+    }
+
+    /// Starts PgBouncer in transaction mode, which also discards the session's state after every transaction.
+    package func startPooler() async throws -> UInt16 {
+        let reserved = try ClosedPort()
+        let settings = """
+            [databases]
+            * = host=127.0.0.1 port=\(self.port)
+            [pgbouncer]
+            listen_addr = 127.0.0.1
+            listen_port = \(reserved.port)
+            unix_socket_dir =
+            auth_type = scram-sha-256
+            auth_file = \(self.directory)/users
+            pool_mode = transaction
+            default_pool_size = 3
+            server_reset_query_always = 1
+
+            """
+        for (name, text) in ["pooler.ini": settings, "users": "\"postgres\" \"\(self.password)\"\n"] {
+            try text.write(toFile: "\(self.directory)/\(name)", atomically: false, encoding: .utf8)
+            chmod("\(self.directory)/\(name)", 0o644)
+        }
+        let words = Self.unprivileged + ["/usr/sbin/pgbouncer", "\(self.directory)/pooler.ini"]
+        self.pooler = (try startProgram(words[0], Array(words.dropFirst())), reserved)
+        try await waitUntil("PgBouncer accepts connections") {
+            (try? self.run("pg_isready", ["-h", "127.0.0.1", "-p", "\(reserved.port)", "-U", "postgres"])) != nil
+        }
+        return reserved.port
+    }
+
     /// Ends the server and its child processes at once, without a checkpoint.
     package func stop() {
+        if let pooler = self.pooler.take() {
+            kill(pooler.process, SIGKILL)
+            waitForEnd(of: pooler.process)
+        }
         if let process = self.process.take() {
             kill(process, SIGQUIT)
             waitForEnd(of: process)
@@ -81,12 +126,15 @@ package final class PostgresServer {
     }
 
     /// PostgreSQL refuses to run as root, so root runs its programs as `nobody`.
+    private static var unprivileged: [String] {
+        geteuid() == 0 ? ["/usr/bin/setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] : []
+    }
+
     private static func command(_ program: String, _ arguments: [String]) throws -> [String] {
         let versions = (try? FileManager.default.contentsOfDirectory(atPath: "/usr/lib/postgresql")) ?? []
         guard let version = versions.compactMap(Int.init).max() else {
             throw Failure(description: "PostgreSQL is not installed; run 'scripts/packages test'")
         }
-        let user = geteuid() == 0 ? ["/usr/bin/setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] : []
-        return user + ["/usr/lib/postgresql/\(version)/bin/\(program)"] + arguments
+        return self.unprivileged + ["/usr/lib/postgresql/\(version)/bin/\(program)"] + arguments
     }
 }

@@ -13,21 +13,21 @@ import Testing
         [AuditRow(at: 1, hash: "hash", body: body)]
     }
 
-    @Test(arguments: 0..<4)
-    func `a change and its audit record are both stored or both lost`(commits: Int) async throws {
-        let place = TemporaryStore()
+    @Test(arguments: Backend.all, 0..<4)
+    func `a change and its audit record are both stored or both lost`(on backend: Backend, commits: Int) async throws {
+        let place = try await StorePlace(backend)
         let done = Atomic(0)
         let faults = StoreFaults(beforeCommit: {
             if done.add(1, ordering: .relaxed).oldValue >= commits {
                 throw PowerLoss()
             }
         })
-        let store = try place.open(faults: faults)
+        let store = try await place.open(faults: faults)
         try? await store.createRun(.sample("a"), audit: Self.rows("run"))
         try? await store.append([.sample("a", 1)], audit: Self.rows("record"))
         try? await store.appendAudit(Self.rows("setting"), with: StoreSetting(key: "freeze", value: "on"))
         await store.close()
-        let reopened = try place.open()
+        let reopened = try await place.open()
         let runs = try await reopened.runs(.unfinished)
         let settings = try await reopened.setting("freeze") == nil ? 0 : 1
         #expect(runs.count + Int(runs.first?.recordCount ?? 0) + settings == commits)
@@ -36,10 +36,11 @@ import Testing
         await reopened.close()
     }
 
-    @Test func `audit records share the flush of their change, and a refused change has none`() async throws {
-        let place = TemporaryStore()
+    @Test(arguments: Backend.all)
+    func `audit records share the flush of their change, and a refused change has none`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
         let commits = Atomic(0)
-        let store = try place.open(faults: StoreFaults(beforeCommit: { commits.add(1, ordering: .relaxed) }))
+        let store = try await place.open(faults: StoreFaults(beforeCommit: { commits.add(1, ordering: .relaxed) }))
         try await store.createRun(.sample("a"), audit: Self.rows("run"))
         try await store.append([.sample("a", 1)], audit: Self.rows("first") + Self.rows("second"))
         let count = commits.load(ordering: .relaxed)
@@ -48,6 +49,18 @@ import Testing
         await #expect(throws: StoreError.self) { try await store.createRun(.sample("a"), audit: Self.rows("again")) }
         #expect(try await store.auditRows(.before(.max)).map(\.number) == [3, 2, 1])
         await store.close()
+    }
+
+    @Test(arguments: Backend.all)
+    func `pruning removes only the bodies of audit records`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
+        try await store.appendAudit(Self.rows("old") + Self.rows("new"))
+        try await store.pruneAudit(1...1, recording: Self.rows("pruned")[0], with: StoreSetting(key: "through", value: "1"))
+        await store.close()
+        let reader = try await place.open(.readOnly)
+        #expect(try await reader.auditRows(.after(0)).map(\.body) == [nil, "new", "pruned"])
+        #expect(try await reader.setting("through") == "1")
     }
 
     @Test func `a store of schema 3 is read as it is, and migrated by an engine`() async throws {

@@ -30,7 +30,7 @@ import Testing
         OutboxChanges(added: ids.map { self.row($0) })
     }
 
-    private static func end(_ id: String, as state: OutboxRow.State, in store: SQLiteStore) async throws {
+    private static func end(_ id: String, as state: OutboxRow.State, in store: any QueuedStore) async throws {
         var changes = OutboxChanges()
         changes.updated = try await store.outbox(.id(OutboxRow.id(of: id, on: "mail")))
         changes.updated[0].state = state
@@ -38,21 +38,20 @@ import Testing
         try await store.changeOutbox(changes)
     }
 
-    @Test(arguments: 0..<4) func `a change and its notification are both stored or both lost`(commits: Int) async throws
-    {
-        let place = TemporaryStore()
+    @Test(arguments: Backend.all, 0..<4) func `a change and its notification are both stored or both lost`(on backend: Backend, commits: Int) async throws {
+        let place = try await StorePlace(backend)
         let done = Atomic(0)
         let faults = StoreFaults(beforeCommit: {
             if done.add(1, ordering: .relaxed).oldValue >= commits {
                 throw PowerLoss()
             }
         })
-        let store = try place.open(faults: faults)
+        let store = try await place.open(faults: faults)
         try? await store.createRun(.sample("a"), outbox: Self.adding("run"))
         try? await store.append([.sample("a", 1)], outbox: Self.adding("record"))
         try? await store.appendAudit([], with: StoreSetting(key: "freeze", value: "on"), outbox: Self.adding("setting"))
         await store.close()
-        let reopened = try place.open()
+        let reopened = try await place.open()
         let runs = try await reopened.runs(.unfinished)
         let settings = try await reopened.setting("freeze") == nil ? 0 : 1
         #expect(runs.count + Int(runs.first?.recordCount ?? 0) + settings == commits)
@@ -62,9 +61,10 @@ import Testing
         await reopened.close()
     }
 
-    @Test func `a row is stored once, not with a refused change, and again only after it has failed`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `a row is stored once, not with a refused change, and again only after it has failed`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("a"), outbox: Self.adding("1", "2", "1"))
         await #expect(throws: StoreError.self) { try await store.append([.sample("a", 5)], outbox: Self.adding("gap")) }
         var expected = Self.row("1")
@@ -82,9 +82,10 @@ import Testing
         await store.close()
     }
 
-    @Test func `cancelling a key cancels the keys below it, and a late failure does not undo that`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `cancelling a key cancels the keys below it, and a late failure does not undo that`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         let keys = ["run", "run step", "run step ada", "run-step", "run2"]
         try await store.changeOutbox(OutboxChanges(added: keys.map { Self.row($0, key: $0) }))
         var changes = OutboxChanges()
@@ -96,12 +97,15 @@ import Testing
         await store.close()
     }
 
-    @Test func `pruning keeps pending rows and those of unfinished runs`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `pruning keeps pending rows and those of unfinished runs`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         var changes = OutboxChanges(added: ["a", "old", "waiting", "new"].map { Self.row($0, of: $0) })
         changes.threads = ["a", "old"].map { OutboxThread(channel: "mail", incident: $0, state: "ts") }
+        changes.statuses["mail"] = ChannelStatus()
         try await store.createRun(.sample("a"), outbox: changes)
+        #expect(try await store.channelStatuses() == changes.statuses)
         for id in ["a", "old", "new"] {
             try await Self.end(id, as: .expired, in: store)
         }
@@ -116,13 +120,14 @@ import Testing
         await store.close()
     }
 
-    @Test func `a damaged row becomes a critical message`() async throws {
-        let place = TemporaryStore()
-        let first = try place.open()
+    @Test(arguments: Backend.all)
+    func `a damaged row becomes a critical message`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let first = try await place.open()
         try await first.changeOutbox(Self.adding("1", "2"))
         await first.close()
-        try RawSQLite.execute("UPDATE outbox SET body = '{' WHERE number = 1", at: place.database)
-        let store = try place.open()
+        try await place.execute("UPDATE outbox SET body = '{' WHERE number = 1")
+        let store = try await place.open()
         #expect(try await store.pendingRows().map(\.message.severity) == [.critical, .info])
         await store.close()
     }

@@ -8,59 +8,62 @@ import Synchronization
 import Testing
 
 @Suite struct DamageTests {
-    private static func filled(_ count: Int64 = 5) async throws -> TemporaryStore {
-        let place = TemporaryStore()
-        let store = try place.open()
+    private static func filled(_ backend: Backend, _ count: Int64 = 5) async throws -> StorePlace {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"))
         try await store.append((1...count).map { .sample("r1", $0, #"{"word":"needle-\#($0)"}"#) })
         await store.close()
         return place
     }
 
-    @Test func `a changed byte is found and the record named`() async throws {
-        let place = try await Self.filled()
-        try place.replace("needle-3", with: "needle_3")
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `a changed byte is found and the record named`(on backend: Backend) async throws {
+        let place = try await Self.filled(backend)
+        try await place.execute("UPDATE record SET body = replace(body, 'needle-3', 'needle_3')")
+        let store = try await place.open()
         #expect(await AppendTests.code { _ = try await store.records(of: "r1") } == .corrupt(run: "r1", sequence: 3))
         #expect(try await store.records(of: "r1", limit: 2).count == 2)
     }
 
-    @Test(arguments: 1...5 as ClosedRange<Int64>)
-    func `a missing record is found, the last one too`(sequence: Int64) async throws {
-        let place = try await Self.filled()
-        try RawSQLite.execute("DELETE FROM record WHERE sequence = \(sequence)", at: place.database)
-        let store = try place.open()
+    @Test(arguments: Backend.all, 1...5 as ClosedRange<Int64>)
+    func `a missing record is found, the last one too`(on backend: Backend, sequence: Int64) async throws {
+        let place = try await Self.filled(backend)
+        try await place.execute("DELETE FROM record WHERE sequence = \(sequence)")
+        let store = try await place.open()
         #expect(
             await AppendTests.code { _ = try await store.records(of: "r1") } == .corrupt(run: "r1", sequence: sequence)
         )
     }
 
-    @Test(arguments: [
+    @Test(arguments: Backend.all, [
         "UPDATE record SET sequence = -1 WHERE sequence = 2; UPDATE record SET sequence = 2 WHERE sequence = 4;"
             + "UPDATE record SET sequence = 4 WHERE sequence = -1",
         "UPDATE record SET at = at + 1 WHERE sequence = 2",
         "UPDATE record SET kind = 'other' WHERE sequence = 2",
         "UPDATE record SET checksum = checksum + 1 WHERE sequence = 2",
     ])
-    func `a change to any field of a record is detected`(sql: String) async throws {
-        let place = try await Self.filled()
-        try RawSQLite.execute(sql, at: place.database)
-        let store = try place.open(.readOnly)
+    func `a change to any field of a record is detected`(on backend: Backend, sql: String) async throws {
+        let place = try await Self.filled(backend)
+        try await place.execute(sql)
+        let store = try await place.open(.readOnly)
         #expect(await AppendTests.code { _ = try await store.records(of: "r1") } == .corrupt(run: "r1", sequence: 2))
     }
 
-    @Test func `a change to a run's immutable fields is detected`() async throws {
-        let place = try await Self.filled()
-        try RawSQLite.execute("UPDATE run SET plan_digest = 'sha256:01'", at: place.database)
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `a change to a run's immutable fields is detected`(on backend: Backend) async throws {
+        let place = try await Self.filled(backend)
+        try await place.execute("UPDATE run SET plan_digest = 'sha256:01'")
+        let store = try await place.open()
         #expect(await AppendTests.code { _ = try await store.records(of: "r1") } == .corrupt(run: "r1", sequence: 1))
     }
 
-    @Test func `after a failed commit nothing is accepted any more`() async throws {
+    @Test(arguments: Backend.all)
+    func `after a failed commit nothing is accepted any more`(on backend: Backend) async throws {
         struct Broken: Error {}
-        let place = TemporaryStore()
+        let place = try await StorePlace(backend)
         let isBroken = Atomic(false)
-        let store = try place.open(
+        let store = try await place.open(
             faults: StoreFaults(beforeCommit: {
                 if isBroken.load(ordering: .relaxed) {
                     throw Broken()
@@ -97,15 +100,16 @@ import Testing
         #expect(try await place.open().records(of: "r1").count == Int(acknowledged))
     }
 
-    @Test func `a disk failure is reported to every waiting writer`() async throws {
+    @Test(arguments: Backend.all)
+    func `a disk failure is reported to every waiting writer`(on backend: Backend) async throws {
         struct Broken: Error {}
-        let place = TemporaryStore()
-        let setUp = try place.open()
+        let place = try await StorePlace(backend)
+        let setUp = try await place.open()
         for number in 1...50 {
             try await setUp.createRun(.sample("run-\(number)"))
         }
         await setUp.close()
-        let store = try place.open(faults: StoreFaults(beforeCommit: { throw Broken() }))
+        let store = try await place.open(faults: StoreFaults(beforeCommit: { throw Broken() }))
         let codes = await withTaskGroup(of: StoreError.Code?.self) { group in
             for number in 1...50 {
                 group.addTask { await AppendTests.code { try await store.append([.sample("run-\(number)", 1)]) } }
@@ -116,11 +120,12 @@ import Testing
         #expect(codes.allSatisfy { $0 == .writeFailed(.other) })
     }
 
-    @Test func `a foreign writer is noticed rather than overwritten`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `a foreign writer is noticed rather than overwritten`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"), first: [.sample("r1", 1)])
-        try RawSQLite.execute("UPDATE run SET sequence = 7", at: place.database)
+        try await place.execute("UPDATE run SET sequence = 7")
         #expect(
             await AppendTests.code { try await store.append([.sample("r1", 2)]) } == .writeFailed(.heldElsewhere)
         )

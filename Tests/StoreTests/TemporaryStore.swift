@@ -22,16 +22,6 @@ final class TemporaryStore: Sendable {
     func open(_ mode: SQLiteStore.Mode = .engine, faults: StoreFaults = StoreFaults()) throws -> SQLiteStore {
         try SQLiteStore.open(directory: self.directory, mode: mode, faults: faults)
     }
-
-    /// Changes bytes in the closed database file, bypassing the store.
-    func replace(_ old: String, with new: String) throws {
-        precondition(old.utf8.count == new.utf8.count)
-        var file = try Data(contentsOf: URL(fileURLWithPath: self.database))
-        while let range = file.range(of: Data(old.utf8)) {
-            file.replaceSubrange(range, with: Data(new.utf8))
-        }
-        try file.write(to: URL(fileURLWithPath: self.database))
-    }
 }
 
 extension RunRow {

@@ -16,9 +16,9 @@ private struct PowerFailure: Error {}
     /// Returns a store with five runs.
     ///
     /// All but the last have ended, 1,000 milliseconds apart.
-    private static func filled() async throws -> TemporaryStore {
-        let place = TemporaryStore()
-        let store = try place.open()
+    private static func filled(_ backend: Backend) async throws -> StorePlace {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         for number in 1...5 {
             try await store.createRun(.sample("run-\(number)"))
             let count = number == 2 ? Self.many : 3
@@ -42,7 +42,7 @@ private struct PowerFailure: Error {}
         return place
     }
 
-    private static func sweep(_ store: SQLiteStore, _ rule: RetentionPolicy) async throws -> [String] {
+    private static func sweep(_ store: any QueuedStore, _ rule: RetentionPolicy) async throws -> [String] {
         var gone: [String] = []
         while true {
             let slice = try await store.pruneSomeRuns(rule)
@@ -53,7 +53,7 @@ private struct PowerFailure: Error {}
         }
     }
 
-    @Test(arguments: [
+    @Test(arguments: Backend.all, [
         (RetentionPolicy(endedBefore: 10_000, olderThan: 2_500), ["run-1", "run-2"]),
         (RetentionPolicy(endedBefore: 2_000, olderThan: 10_000), ["run-1"]),
         (RetentionPolicy(endedBefore: 10_000, keeping: 2), ["run-1", "run-2", "run-3"]),
@@ -61,12 +61,10 @@ private struct PowerFailure: Error {}
         (RetentionPolicy(endedBefore: 10_000, olderThan: 10_000), ["run-1", "run-2", "run-3", "run-4"]),
         (RetentionPolicy(endedBefore: 10_000), []), (RetentionPolicy(endedBefore: 10_000, keeping: 9), []),
     ])
-    func `old and excess runs are pruned, and unfinished runs are kept`(
-        rule: RetentionPolicy,
-        expected: [String]
-    ) async throws {
-        let place = try await Self.filled()
-        let store = try place.open()
+    func `old and excess runs are pruned, and unfinished runs are kept`(on backend: Backend, example: (RetentionPolicy, [String])) async throws {
+        let (rule, expected) = example
+        let place = try await Self.filled(backend)
+        let store = try await place.open()
         #expect(try await Self.sweep(store, rule) == expected)
         let left = (1...5).map { "run-\($0)" }.filter { !expected.contains($0) }
         #expect(try await store.runs(.latest(10)).map(\.id) == left.reversed())
@@ -87,11 +85,12 @@ private struct PowerFailure: Error {}
 
     // After a crash at any point, a run is either complete or invisible, and the next sweep continues. The test fails
     // each of the sweep's transactions in a separate store, and reopens it.
-    @Test func `a crash during pruning leaves the store consistent`() async throws {
+    @Test(arguments: Backend.all)
+    func `a crash during pruning leaves the store consistent`(on backend: Backend) async throws {
         let rule = RetentionPolicy(endedBefore: 10_000, olderThan: 2_500)
         var cut = 0
         while true {
-            let place = try await Self.filled()
+            let place = try await Self.filled(backend)
             let left = Mutex(cut)
             let faults = StoreFaults(beforeCommit: {
                 let isNow = left.withLock { left in
@@ -102,16 +101,16 @@ private struct PowerFailure: Error {}
                     throw PowerFailure()
                 }
             })
-            let store = try place.open(faults: faults)
+            let store = try await place.open(faults: faults)
             let isWhole = (try? await Self.sweep(store, rule)) != nil
             await store.close()
-            let reader = try place.open(.readOnly)
+            let reader = try await place.open(.readOnly)
             for run in try await reader.runs(.latest(10)) {
                 #expect(try await reader.records(of: run.id).count == Int(run.recordCount), "cut at \(cut)")
                 _ = try await reader.run(run.id)
             }
             await reader.close()
-            let next = try place.open()
+            let next = try await place.open()
             _ = try await Self.sweep(next, rule)
             #expect(try await next.runs(.latest(10)).map(\.id) == ["run-5", "run-4", "run-3"], "cut at \(cut)")
             #expect(try await next.endOfPrunedRun("run-2") == 2_000)
@@ -125,9 +124,10 @@ private struct PowerFailure: Error {}
         #expect(cut == 6)
     }
 
-    @Test func `an inventory is stored once, and pruned with its last run`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `an inventory is stored once, and pruned with its last run`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         let inventories = ["old", "new"].map { SharedText(digest: "sha256:\($0)", body: #"{"nodes":["\#($0)"]}"#) }
         for (run, inventory) in [("r-1", inventories[0]), ("r-2", inventories[0]), ("r-3", inventories[1])] {
             var row = RunRow.sample(run, state: "ended", outcome: "succeeded")
@@ -138,20 +138,15 @@ private struct PowerFailure: Error {}
         for (kept, texts) in [(3, 2), (2, 2), (1, 1), (0, 0)] {
             _ = try await Self.sweep(store, RetentionPolicy(endedBefore: 10_000, keeping: kept))
             #expect(try await store.runs(.latest(9)).count == kept)
-            try RawSQLite.execute(
-                """
-                CREATE TEMP TABLE counted (texts INTEGER CHECK (texts = \(texts)));
-                INSERT INTO counted SELECT count(*) FROM shared_text;
-                """,
-                at: place.database
-            )
+            #expect(try await place.contents()["shared_text"]?.count == texts)
         }
         await store.close()
     }
 
-    @Test func `a tombstone is pruned when it can no longer be needed`() async throws {
-        let place = try await Self.filled()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `a tombstone is pruned when it can no longer be needed`(on backend: Backend) async throws {
+        let place = try await Self.filled(backend)
+        let store = try await place.open()
         _ = try await Self.sweep(store, RetentionPolicy(endedBefore: 10_000, olderThan: 2_500))
         let year: Int64 = 400 * 86_400_000
         _ = try await Self.sweep(store, RetentionPolicy(endedBefore: year + 1_500, olderThan: 0))

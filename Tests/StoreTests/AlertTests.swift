@@ -12,9 +12,10 @@ import Testing
         AlertRow(runbook: runbook, subject: subject, began: began, at: 1_000, body: "{}")
     }
 
-    @Test func `answered alerts are listed by runbook, newest first`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `answered alerts are listed by runbook, newest first`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         let rows = [("a", 1), ("a", 2), ("b", 3), ("a", 4)].map { runbook, at in
             AlertRow(runbook: runbook, subject: "s", began: "\(at)", at: Int64(at), body: "{}")
         }
@@ -25,13 +26,14 @@ import Testing
         await store.close()
     }
 
-    @Test func `alerts are deduplicated, also across a restart`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `alerts are deduplicated, also across a restart`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         let first = try await store.acceptAlerts([Self.row("a"), Self.row("b"), Self.row("a")])
         #expect(first == [1, 2, nil])
         await store.close()
-        let again = try place.open()
+        let again = try await place.open()
         let second = try await again.acceptAlerts([
             Self.row("a"), Self.row("a", runbook: "tell"), Self.row("a", began: "2"),
         ])
@@ -40,9 +42,10 @@ import Testing
         await again.close()
     }
 
-    @Test func `a delivery with an id is accepted once regardless of its content`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `a delivery with an id is accepted once regardless of its content`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         func take(_ subject: String, runbook: String = "drain", from sender: String = "deploy") async throws -> Bool {
             var row = Self.row(subject, runbook: runbook, began: "key:7")
             row.delivery = sender
@@ -59,9 +62,10 @@ import Testing
 
     // No alert is acted on twice, whatever crashes. The run and the alert's answer share one transaction, so a second
     // run for the same alert must fail and leave nothing behind.
-    @Test func `creating a run answers its alert`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `creating a run answers its alert`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         let number = try #require(try await store.acceptAlerts([Self.row("a")])[0])
         try await store.createRun(.sample("r-1"), answering: number)
         #expect(try await store.waitingAlerts().isEmpty)
@@ -127,12 +131,12 @@ import Testing
         return false
     }
 
-    @Test(.timeLimit(.minutes(1)))
-    func `an unanswered alert does not delay a flush`() async throws {
-        let place = TemporaryStore()
+    @Test(.timeLimit(.minutes(3)), arguments: Backend.all)
+    func `an unanswered alert does not delay a flush`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
         var faults = StoreFaults()
         faults.answerMilliseconds = 600_000
-        let store = try place.open(faults: faults)
+        let store = try await place.open(faults: faults)
         let numbers = try await store.acceptAlerts([Self.row("a"), Self.row("b")]) { numbers in
             Task { store.leaveUnanswered(numbers.compactMap { $0 }) }
         }
@@ -161,9 +165,10 @@ import Testing
         await store.close()
     }
 
-    @Test func `a duplicate run id leaves the alert unanswered`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `a duplicate run id leaves the alert unanswered`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         let number = try #require(try await store.acceptAlerts([Self.row("a")])[0])
         try await store.createRun(.sample("r-1"))
         await #expect(throws: StoreError.self) { try await store.createRun(.sample("r-1"), answering: number) }
@@ -171,9 +176,10 @@ import Testing
         await store.close()
     }
 
-    @Test func `resolved and answered alerts stop waiting, and are eventually pruned`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `resolved and answered alerts stop waiting, and are eventually pruned`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         let numbers = try await store.acceptAlerts([Self.row("a"), Self.row("b"), Self.row("c")]).compactMap { $0 }
         try await store.answerAlerts([numbers[0]], "refused")
         try await store.resolveAlerts(
@@ -184,6 +190,38 @@ import Testing
         try await store.pruneAlerts(before: 2_000)
         // A pending alert is never pruned. An answered one counts as new again.
         #expect(try await store.acceptAlerts([Self.row("a"), Self.row("c")]).map { $0 == nil } == [false, true])
+        await store.close()
+    }
+
+    @Test(arguments: Backend.all)
+    func `a repeat updates a waiting alert, and replaces an expired one`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
+        var row = Self.row("a")
+        row.isRepeated = true
+        let number = try #require(try await store.acceptAlerts([row])[0])
+        row.body = "[]"
+        #expect(try await store.acceptAlerts([row]) == [nil])
+        #expect(try await store.waitingAlerts().map(\.row.body) == ["[]"])
+        #expect(try await store.hasAlerts([Self.row("b"), row]) == [false, true])
+        try await store.expireAlerts([number])
+        #expect(try await store.hasAlerts([row]) == [false])
+        #expect(try await store.acceptAlerts([row]) != [nil])
+        await store.close()
+    }
+
+    @Test(arguments: Backend.all)
+    func `a resolution is delivered once, covers late alerts, and reopens those without a start`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
+        let (late, timeless) = (Self.row("a", began: "5"), Self.row("a", began: ""))
+        _ = try await store.acceptAlerts([timeless, Self.row("a", began: "9")])
+        var delivery = Self.row("a", runbook: "-")
+        delivery.delivery = "deploy"
+        let end = AlertEnd(subject: "a", known: [late], delivery: delivery, reopens: ["drain"]) { $0 < "9" }
+        #expect(try await store.resolveAlerts([end, end], "over") == [true, false])
+        #expect(try await store.waitingAlerts().map(\.row.began) == ["9"])
+        #expect(try await store.acceptAlerts([late, timeless]).map { $0 == nil } == [true, false])
         await store.close()
     }
 }

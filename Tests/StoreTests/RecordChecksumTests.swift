@@ -1,10 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunStorage
 import Testing
 
-@testable import SQLiteStorage
+@testable import RunStorage
 
 @Suite struct RecordChecksumTests {
     @Test func `the checksum is part of the file format and never changes`() {

@@ -9,9 +9,10 @@ import Synchronization
 import Testing
 
 @Suite struct AppendTests {
-    @Test func `records come back in order and with their bytes`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `records come back in order and with their bytes`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"), first: [.sample("r1", 1, #"{"name":"änderung ☃"}"#)])
         try await store.append([.sample("r1", 2), .sample("r1", 3, "")])
         #expect(
@@ -24,13 +25,14 @@ import Testing
         #expect(try await store.records(of: "r1", from: 40).isEmpty)
     }
 
-    @Test func `records survive the engine, and the next engine appends after them`() async throws {
-        let place = TemporaryStore()
-        let first = try place.open()
+    @Test(arguments: Backend.all)
+    func `records survive the engine, and the next engine appends after them`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let first = try await place.open()
         try await first.createRun(.sample("r1"))
         try await first.append([.sample("r1", 1), .sample("r1", 2)])
         await first.close()
-        let second = try place.open()
+        let second = try await place.open()
         try await second.append([.sample("r1", 3)])
         #expect(try await second.records(of: "r1").map(\.sequence) == [1, 2, 3])
     }
@@ -55,10 +57,11 @@ import Testing
 
     // Callers that share transactions lose no record, and each run keeps its order. 64 runs concurrently append one
     // record at a time, and the whole journal is read back.
-    @Test func `sixty-four concurrent appenders lose nothing and mix nothing up`() async throws {
-        let place = TemporaryStore()
+    @Test(arguments: Backend.allCases)
+    func `sixty-four concurrent appenders lose nothing and mix nothing up`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
         let commits = Atomic(0)
-        let store = try place.open(
+        let store = try await place.open(
             faults: StoreFaults(beforeCommit: { commits.add(1, ordering: .relaxed) })
         )
         let runs = (1...64).map { "run-\($0)" }
@@ -81,10 +84,10 @@ import Testing
         #expect(commits.load(ordering: .relaxed) < runs.count * Int(recordsPerRun), "nothing was grouped")
     }
 
-    @Test(arguments: [[2], [4], [1, 3], [1, 1], [0]] as [[Int64]])
-    func `a gap or a repetition is refused, and nothing of the batch is written`(sequences: [Int64]) async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all, [[2], [4], [1, 3], [1, 1], [0]] as [[Int64]])
+    func `a gap or a repetition is refused, and nothing of the batch is written`(on backend: Backend, sequences: [Int64]) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"))
         let batch = sequences.map { JournalRecord.sample("r1", $0) }
         let error = await #expect(throws: StoreError.self) { try await store.append(batch) }
@@ -96,9 +99,10 @@ import Testing
         try await store.append([.sample("r1", 1)])
     }
 
-    @Test func `one run's conflict does not touch the others of its transaction`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `one run's conflict does not touch the others of its transaction`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         for run in ["good", "bad"] {
             try await store.createRun(.sample(run), first: [.sample(run, 1)])
         }
@@ -109,9 +113,10 @@ import Testing
         #expect(try await store.records(of: "bad").count == 1)
     }
 
-    @Test func `an update changes the run together with its records`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `an update changes the run together with its records`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"))
         let update = RunUpdate(run: "r1", state: "ended", outcome: "succeeded", updatedAt: 5_000)
         try await store.append([.sample("r1", 1)], runUpdate: update)
@@ -125,18 +130,20 @@ import Testing
         try await store.append([.sample("r1", 2)])
     }
 
-    @Test func `an unknown run and a duplicate run id are refused`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `an unknown run and a duplicate run id are refused`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"))
         #expect(await Self.code { try await store.createRun(.sample("r1")) } == .duplicateRun("r1"))
         #expect(await Self.code { try await store.append([.sample("r2", 1)]) } == .unknownRun("r2"))
         #expect(await Self.code { _ = try await store.records(of: "r2") } == .unknownRun("r2"))
     }
 
-    @Test func `a record that would not round-trip is refused before it is queued`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `a record that would not round-trip is refused before it is queued`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"))
         var huge = JournalRecord.sample("r1", 1)
         huge.body = [UInt8](repeating: 0x20, count: JournalLimits.bodyBytes + 1)
@@ -156,9 +163,10 @@ import Testing
         #expect(try await store.records(of: "r1") == [huge])
     }
 
-    @Test func `reads are paginated by their limit`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `reads are paginated by their limit`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"))
         for start in stride(from: Int64(1), to: 2_500, by: 500) {
             try await store.append((start..<start + 500).map { .sample("r1", $0) })
@@ -172,11 +180,12 @@ import Testing
     }
 
     // Callers beyond the queue's capacity are still served. The first commit waits until all callers have started.
-    @Test func `callers beyond the queue's limit wait for room`() async throws {
-        let place = TemporaryStore()
+    @Test(arguments: Backend.all)
+    func `callers beyond the queue's limit wait for room`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
         let gate = DispatchSemaphore(value: 0)
         let isFirst = Atomic(true)
-        let store = try place.open(
+        let store = try await place.open(
             faults: StoreFaults(beforeCommit: {
                 if isFirst.exchange(false, ordering: .relaxed) {
                     gate.wait()
@@ -196,9 +205,10 @@ import Testing
         }
     }
 
-    @Test func `large batches are split over transactions and large reads over calls`() async throws {
-        let place = TemporaryStore()
-        let store = try place.open()
+    @Test(arguments: Backend.all)
+    func `large batches are split over transactions and large reads over calls`(on backend: Backend) async throws {
+        let place = try await StorePlace(backend)
+        let store = try await place.open()
         try await store.createRun(.sample("r1"))
         let body = "\"" + String(repeating: "x", count: JournalLimits.bodyBytes - 2) + "\""
         let batch = (1...17).map { JournalRecord.sample("r1", $0, body) }

@@ -1,0 +1,135 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Outbox
+import RunStorage
+import TestSupport
+import Testing
+
+@Suite struct MigrationTests {
+    /// A target whose commit fails, as if the process had died after marking the source.
+    private struct Interrupted: CopyTarget {
+        let name: String
+
+        func insert(_ rows: [[String?]], into table: StoreTable) {}
+
+        func commit(term: UInt64) throws(StoreError) {
+            throw StoreError(.unreachable, "interrupted")
+        }
+    }
+
+    /// Puts rows into every table, and more records than one batch has.
+    private static func fill(_ store: any QueuedStore) async throws {
+        var run = RunRow.sample("r1")
+        run.inventory = SharedText(digest: "sha256:01", body: #"{"é":"\\"}"#)
+        var changes = OutboxChanges(added: [.sample])
+        changes.threads = [OutboxThread(channel: "mail", incident: "a", state: nil)]
+        changes.statuses["mail"] = ChannelStatus()
+        try await store.createRun(
+            run,
+            first: (1...450).map { .sample("r1", $0) },
+            answering: store.acceptAlerts([AlertRow(runbook: "drain", subject: "a", began: "", at: 1, body: "{}")])[0],
+            settings: [StoreSetting(key: "freeze", value: "007")],
+            audit: [AuditRow(at: 1, hash: "hash", body: nil)],
+            outbox: changes
+        )
+    }
+
+    @Test(arguments: [(Backend.sqlite, Backend.pgbouncer), (.postgres, .sqlite)])
+    func `a copy is one snapshot of a store in use, and can be continued`(from: Backend, to: Backend) async throws {
+        let (old, new) = (try await StorePlace(from), try await StorePlace(to))
+        let store = try await old.open()
+        try await Self.fill(store)
+        let (before, source) = (try await old.contents(), try await old.source())
+        try await store.append([.sample("r1", 451, "[]")])
+        try await StoreCopy.copy(from: source, to: new.target())
+        #expect(before.values.allSatisfy { !$0.isEmpty })
+        #expect(try await new.contents() == before)
+        #expect(await AppendTests.code { _ = try await new.target() } == .notEmpty)
+
+        let copy = try await new.open()
+        var notice = OutboxRow.sample
+        notice.id = "next"
+        try await copy.append([.sample("r1", 451)], outbox: OutboxChanges(added: [notice]))
+        #expect(try await copy.records(of: "r1") == (1...451).map { .sample("r1", $0) })
+        #expect(try await copy.pendingRows().map(\.number) == [1, 2])
+        #expect(copy.term > store.term)
+    }
+
+    @Test(arguments: [(Backend.sqlite, Backend.postgres), (.postgres, .sqlite)])
+    func `a move never leaves two usable stores, and an interrupted one can be repeated`(from: Backend, to: Backend) async throws {
+        let (old, new) = (try await StorePlace(from), try await StorePlace(to))
+        try await old.open().close()
+        let stale = try await old.source()
+        let store = try await old.open()
+        try await Self.fill(store)
+        await store.close()
+        let target = try await new.target()
+        let dying = Interrupted(name: target.name)
+        #expect(await AppendTests.code { try await StoreCopy.move(from: stale, to: dying) } == .heldByAnotherEngine(pid: nil))
+        #expect(await AppendTests.code { try await StoreCopy.move(from: old.source(), to: dying) } == .unreachable)
+        #expect(await AppendTests.code { _ = try await old.open() } == .migrated)
+        #expect(await AppendTests.code { _ = try await old.open(.readOnly) } == .migrated)
+        let elsewhere = Interrupted(name: "elsewhere")
+        #expect(await AppendTests.code { try await StoreCopy.move(from: old.source(), to: elsewhere) } == .migrated)
+        try await StoreCopy.move(from: old.source(), to: target)
+        let moved = try await new.open()
+        #expect(try await moved.records(of: "r1").count == 450)
+        #expect(moved.term > store.term + 1)
+    }
+
+    @Test func `a killed run continues after each migration, and runs every command once`() async throws {
+        let server = try await SharedServer.shared.value
+        let url = server.url(try await server.createDatabase())
+        let project = try Project([:])
+        let directory = project.directory
+        func configure(folder: String = "store", postgres: Bool) throws {
+            let store = "{ folder: \(folder)\(postgres ? ", postgres: \"${STORE_URL}\"" : "") }"
+            _ = try Selfheal.write("cluster: { nodes: [] }\nstore: \(store)\n", "selfheal.yaml", in: directory)
+        }
+        func start(_ words: String...) throws -> Running {
+            try Running(project.arguments(words), environment: ["STORE_URL": url])
+        }
+        func ledger() -> String {
+            (try? String(contentsOfFile: "\(directory)/ledger", encoding: .utf8)) ?? ""
+        }
+        func expect(_ status: Int32, _ text: String, from process: Running) async throws {
+            let outcome = try await process.end()
+            #expect(outcome.status == status && (outcome.output + outcome.complaint).contains(text), "\(outcome)")
+            #expect(!outcome.description.contains("p%40ss"))
+        }
+        func interrupt(_ engine: Running, in step: String, migratingTo target: String) async throws {
+            try await waitUntil("step \(step) starts") { ledger().contains(step) }
+            try configure(postgres: true)
+            try await expect(3, "in use", from: start("store", "migrate", "--to", target))
+            engine.signal(SIGKILL)
+            _ = try await engine.end()
+            _ = try Selfheal.write("", step, in: directory)
+        }
+        let steps = ["one", "two"].map { name in
+            let script = "cd \(directory); echo \(name) >>ledger; while [ ! -e \(name) ] && [ -e ledger ]; do sleep 0.05; done"
+            return "  - { id: \(name), run: { local: true, command: [sh, -c, '\(script)'], effect: reads, timeout: 10m } }\n"
+        }
+        _ = try Selfheal.write("runbook: steps\ntitle: Steps\nsteps:\n" + steps.joined(), "steps.yaml", in: directory)
+
+        try configure(postgres: false)
+        try await interrupt(start("run", "steps.yaml"), in: "one", migratingTo: "postgres")
+        try await expect(3, "store migrate", from: start("resume"))
+        try await expect(0, "1 unfinished run", from: start("store", "migrate", "--to", "postgres"))
+        try await interrupt(start("resume"), in: "two", migratingTo: "sqlite")
+        try await expect(0, "steps", from: start("runs"))
+        try await expect(1, "1 unfinished", from: start("doctor"))
+        try await expect(0, "run.created", from: start("audit", "export"))
+        try configure(folder: "second", postgres: true)
+        try await expect(3, "audit-signing.key", from: start("audit", "key"))
+        try configure(postgres: false)
+        try await expect(3, "was migrated", from: start("resume"))
+        try configure(postgres: true)
+        try await expect(0, "1 unfinished run", from: start("store", "migrate", "--to", "sqlite"))
+        try await expect(3, "was migrated", from: start("resume"))
+        try configure(postgres: false)
+        try await expect(0, "succeeded", from: start("resume"))
+        #expect(ledger() == "one\ntwo\n")
+    }
+}

@@ -1,0 +1,126 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import PostgresClient
+import PostgresStorage
+import RunStorage
+import RunVocabulary
+import SQLiteStorage
+import TestSupport
+
+/// A kind of store; the tests that take one as an argument are the conformance suite of `Store`.
+enum Backend: CaseIterable {
+    case sqlite
+    case postgres
+    case pgbouncer
+
+    static let all = [Backend.sqlite, .postgres]
+}
+
+/// The PostgreSQL server that all tests share, which runs until the process exits.
+struct SharedServer {
+    private nonisolated(unsafe) static var running: PostgresServer?
+
+    /// A commit waits for the absent standby only in a database that sets `synchronous_commit` to `on`.
+    static let shared = Task { () throws -> SharedServer in
+        let server = try PostgresServer(password: "p@ss")
+        Self.running = server
+        atexit {
+            SharedServer.running?.stop()
+            SharedServer.running = nil
+        }
+        let certificate = try server.createCertificate()
+        try await server.start([
+            "max_connections=400", "ssl=on", "synchronous_standby_names=absent", "synchronous_commit=local",
+            "autovacuum=off",
+        ])
+        return SharedServer(port: server.port, poolerPort: try await server.startPooler(), certificate: certificate)
+    }
+
+    let port: UInt16
+    let poolerPort: UInt16
+    let certificate: String
+
+    func url(_ database: String, ports: [UInt16]? = nil, options: String = "sslmode=disable") -> String {
+        let hosts = (ports ?? [self.port]).map { "127.0.0.1:\($0)" }.joined(separator: ",")
+        return "postgres://postgres:p%40ss@\(hosts)/\(database)?\(options)"
+    }
+
+    /// Runs a statement outside a transaction.
+    func execute(_ sql: String) async throws {
+        let host = try PostgresURL(Secret(self.url("postgres"))).hosts[0].options
+        let connection = try await PostgresConnection.open(host, by: .now + .seconds(180))
+        _ = try await connection.query(sql, rowLimit: 100, by: .now + .seconds(180))
+    }
+
+    func createDatabase() async throws -> String {
+        let name = "test_\(UInt64.random(in: 0...UInt64.max))"
+        try await self.execute("CREATE DATABASE \(name)")
+        return name
+    }
+}
+
+/// A directory or a database for one test's store.
+final class StorePlace: Sendable {
+    private let local = TemporaryStore()
+    let database: PostgresDatabase?
+
+    init(_ backend: Backend) async throws {
+        guard backend != .sqlite else {
+            self.database = nil
+            return
+        }
+        let server = try await SharedServer.shared.value
+        let url = server.url(try await server.createDatabase(), ports: backend == .pgbouncer ? [server.poolerPort] : nil)
+        self.database = try PostgresDatabase(url: Secret(url))
+    }
+
+    func open(_ mode: SQLiteStore.Mode = .engine, faults: StoreFaults = StoreFaults()) async throws -> any QueuedStore {
+        guard let database = self.database else {
+            return try self.local.open(mode, faults: faults)
+        }
+        let term = mode == .engine ? try await database.startTerm() : nil
+        return try await PostgresStore.open(database, term: term, beforeCommit: faults.beforeCommit)
+    }
+
+    /// Runs SQL with SQLite's table names, bypassing the store.
+    func execute(_ sql: String) async throws {
+        guard let database = self.database else {
+            return try RawSQLite.execute(sql, at: self.local.database)
+        }
+        let renamed = sql.replacing("UPDATE ", with: "UPDATE selfheal_").replacing("FROM ", with: "FROM selfheal_")
+        try await database.transaction(renamed.split(separator: ";").map { (String($0), []) })
+    }
+
+    func source() async throws -> any CopySource {
+        guard let database = self.database else {
+            return try SQLiteCopySource(directory: self.local.directory)
+        }
+        return try await PostgresCopySource(database)
+    }
+
+    func target() async throws -> any CopyTarget {
+        guard let database = self.database else {
+            return try SQLiteCopyTarget(directory: self.local.directory)
+        }
+        return try await PostgresCopyTarget(database)
+    }
+
+    /// Returns the first rows of every table.
+    func contents() async throws -> [String: [[String?]]] {
+        let source = try await self.source()
+        var tables: [String: [[String?]]] = [:]
+        for table in StoreTable.all {
+            tables[table.name] = try await source.rows(of: table, after: [])
+        }
+        return tables
+    }
+}
+
+extension PostgresDatabase {
+    func startTerm() async throws -> UInt64? {
+        try await PostgresSchema.prepare(self)
+        return try await self.query("UPDATE selfheal_store SET term = term + 1 RETURNING term")[0]["term"].flatMap { UInt64($0) }
+    }
+}
