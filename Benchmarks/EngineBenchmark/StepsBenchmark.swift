@@ -72,7 +72,14 @@ struct StepsBenchmark {
             inventory: Inventory(clusterName: "benchmark", clusterID: "", nodes: self.nodes, services: []),
             requestedBy: "benchmark"
         )
-        try await store.createRun(self.row(of: binding, at: clock.now), first: [], answering: nil, settings: [], audit: [], outbox: OutboxChanges())
+        try await store.createRun(
+            self.row(of: binding, at: clock.now),
+            first: [],
+            answering: nil,
+            settings: [],
+            audit: [],
+            outbox: OutboxChanges()
+        )
         let driver = RunDriver(
             binding: binding,
             dependencies: .idle(

@@ -211,7 +211,9 @@ import Testing
     }
 
     @Test(arguments: Backend.all)
-    func `a resolution is delivered once, covers late alerts, and reopens those without a start`(on backend: Backend) async throws {
+    func `a resolution is delivered once, covers late alerts, and reopens those without a start`(
+        on backend: Backend
+    ) async throws {
         let place = try await StorePlace(backend)
         let store = try await place.open()
         let (late, timeless) = (Self.row("a", began: "5"), Self.row("a", began: ""))

@@ -85,7 +85,10 @@ import Testing
     }
 
     @Test(arguments: Backend.all, [[2], [4], [1, 3], [1, 1], [0]] as [[Int64]])
-    func `a gap or a repetition is refused, and nothing of the batch is written`(on backend: Backend, sequences: [Int64]) async throws {
+    func `a gap or a repetition is refused, and nothing of the batch is written`(
+        on backend: Backend,
+        sequences: [Int64]
+    ) async throws {
         let place = try await StorePlace(backend)
         let store = try await place.open()
         try await store.createRun(.sample("r1"))

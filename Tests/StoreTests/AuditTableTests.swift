@@ -37,7 +37,9 @@ import Testing
     }
 
     @Test(arguments: Backend.all)
-    func `audit records share the flush of their change, and a refused change has none`(on backend: Backend) async throws {
+    func `audit records share the flush of their change, and a refused change has none`(
+        on backend: Backend
+    ) async throws {
         let place = try await StorePlace(backend)
         let commits = Atomic(0)
         let store = try await place.open(faults: StoreFaults(beforeCommit: { commits.add(1, ordering: .relaxed) }))
@@ -56,7 +58,11 @@ import Testing
         let place = try await StorePlace(backend)
         let store = try await place.open()
         try await store.appendAudit(Self.rows("old") + Self.rows("new"))
-        try await store.pruneAudit(1...1, recording: Self.rows("pruned")[0], with: StoreSetting(key: "through", value: "1"))
+        try await store.pruneAudit(
+            1...1,
+            recording: Self.rows("pruned")[0],
+            with: StoreSetting(key: "through", value: "1")
+        )
         await store.close()
         let reader = try await place.open(.readOnly)
         #expect(try await reader.auditRows(.after(0)).map(\.body) == [nil, "new", "pruned"])

@@ -36,13 +36,16 @@ import Testing
         )
     }
 
-    @Test(arguments: Backend.all, [
-        "UPDATE record SET sequence = -1 WHERE sequence = 2; UPDATE record SET sequence = 2 WHERE sequence = 4;"
-            + "UPDATE record SET sequence = 4 WHERE sequence = -1",
-        "UPDATE record SET at = at + 1 WHERE sequence = 2",
-        "UPDATE record SET kind = 'other' WHERE sequence = 2",
-        "UPDATE record SET checksum = checksum + 1 WHERE sequence = 2",
-    ])
+    @Test(
+        arguments: Backend.all,
+        [
+            "UPDATE record SET sequence = -1 WHERE sequence = 2; UPDATE record SET sequence = 2 WHERE sequence = 4;"
+                + "UPDATE record SET sequence = 4 WHERE sequence = -1",
+            "UPDATE record SET at = at + 1 WHERE sequence = 2",
+            "UPDATE record SET kind = 'other' WHERE sequence = 2",
+            "UPDATE record SET checksum = checksum + 1 WHERE sequence = 2",
+        ]
+    )
     func `a change to any field of a record is detected`(on backend: Backend, sql: String) async throws {
         let place = try await Self.filled(backend)
         try await place.execute(sql)

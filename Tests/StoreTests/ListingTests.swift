@@ -32,7 +32,8 @@ import Testing
     @Test(arguments: Backend.all)
     func `pages filter by position, runbook and state`(on backend: Backend) async throws {
         let (_, store) = try await Self.filled(backend)
-        func page(before: String? = nil, of runbooks: [String]? = nil, _ state: String? = nil) async throws -> [String] {
+        func page(before: String? = nil, of runbooks: [String]? = nil, _ state: String? = nil) async throws -> [String]
+        {
             try await store.runs(.page(before: before, runbooks: runbooks, state: state, limit: 2)).map(\.id)
         }
         #expect(try await page(before: "ab") == ["cd3", "ab2"])

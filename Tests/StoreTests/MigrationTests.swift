@@ -58,7 +58,10 @@ import Testing
     }
 
     @Test(arguments: [(Backend.sqlite, Backend.postgres), (.postgres, .sqlite)])
-    func `a move never leaves two usable stores, and an interrupted one can be repeated`(from: Backend, to: Backend) async throws {
+    func `a move never leaves two usable stores, and an interrupted one can be repeated`(
+        from: Backend,
+        to: Backend
+    ) async throws {
         let (old, new) = (try await StorePlace(from), try await StorePlace(to))
         try await old.open().close()
         let stale = try await old.source()
@@ -67,7 +70,10 @@ import Testing
         await store.close()
         let target = try await new.target()
         let dying = Interrupted(name: target.name)
-        #expect(await AppendTests.code { try await StoreCopy.move(from: stale, to: dying) } == .heldByAnotherEngine(pid: nil))
+        #expect(
+            await AppendTests.code { try await StoreCopy.move(from: stale, to: dying) }
+                == .heldByAnotherEngine(pid: nil)
+        )
         #expect(await AppendTests.code { try await StoreCopy.move(from: old.source(), to: dying) } == .unreachable)
         #expect(await AppendTests.code { _ = try await old.open() } == .migrated)
         #expect(await AppendTests.code { _ = try await old.open(.readOnly) } == .migrated)
@@ -108,8 +114,10 @@ import Testing
             _ = try Selfheal.write("", step, in: directory)
         }
         let steps = ["one", "two"].map { name in
-            let script = "cd \(directory); echo \(name) >>ledger; while [ ! -e \(name) ] && [ -e ledger ]; do sleep 0.05; done"
-            return "  - { id: \(name), run: { local: true, command: [sh, -c, '\(script)'], effect: reads, timeout: 10m } }\n"
+            let script =
+                "cd \(directory); echo \(name) >>ledger; while [ ! -e \(name) ] && [ -e ledger ]; do sleep 0.05; done"
+            return
+                "  - { id: \(name), run: { local: true, command: [sh, -c, '\(script)'], effect: reads, timeout: 10m } }\n"
         }
         _ = try Selfheal.write("runbook: steps\ntitle: Steps\nsteps:\n" + steps.joined(), "steps.yaml", in: directory)
 

@@ -38,7 +38,10 @@ import Testing
         try await store.changeOutbox(changes)
     }
 
-    @Test(arguments: Backend.all, 0..<4) func `a change and its notification are both stored or both lost`(on backend: Backend, commits: Int) async throws {
+    @Test(arguments: Backend.all, 0..<4) func `a change and its notification are both stored or both lost`(
+        on backend: Backend,
+        commits: Int
+    ) async throws {
         let place = try await StorePlace(backend)
         let done = Atomic(0)
         let faults = StoreFaults(beforeCommit: {
@@ -62,7 +65,9 @@ import Testing
     }
 
     @Test(arguments: Backend.all)
-    func `a row is stored once, not with a refused change, and again only after it has failed`(on backend: Backend) async throws {
+    func `a row is stored once, not with a refused change, and again only after it has failed`(
+        on backend: Backend
+    ) async throws {
         let place = try await StorePlace(backend)
         let store = try await place.open()
         try await store.createRun(.sample("a"), outbox: Self.adding("1", "2", "1"))
@@ -83,7 +88,9 @@ import Testing
     }
 
     @Test(arguments: Backend.all)
-    func `cancelling a key cancels the keys below it, and a late failure does not undo that`(on backend: Backend) async throws {
+    func `cancelling a key cancels the keys below it, and a late failure does not undo that`(
+        on backend: Backend
+    ) async throws {
         let place = try await StorePlace(backend)
         let store = try await place.open()
         let keys = ["run", "run step", "run step ada", "run-step", "run2"]

@@ -58,10 +58,16 @@ import Testing
         let end = "SELECT pg_terminate_backend(pid, 180000) FROM pg_stat_activity WHERE datname = '\(name)'"
         try await server.execute(end)
         #expect(try await single.query(sql) == [["ssl": "t"]])
-        #expect(await AppendTests.code { try await single.query("SELECT pg_sleep(600)", within: .milliseconds(100)) } == .unreachable)
+        #expect(
+            await AppendTests.code { try await single.query("SELECT pg_sleep(600)", within: .milliseconds(100)) }
+                == .unreachable
+        )
 
         try await server.execute("ALTER DATABASE \(name) SET default_transaction_read_only = on")
-        #expect(await AppendTests.code { try await PostgresDatabase(url: Secret(server.url(name))).query(sql) } == .unreachable)
+        #expect(
+            await AppendTests.code { try await PostgresDatabase(url: Secret(server.url(name))).query(sql) }
+                == .unreachable
+        )
         withExtendedLifetime((closed, silent)) {}
     }
 
@@ -72,7 +78,10 @@ import Testing
         let term = try await control.startTerm()
         // Neither setting may hide the failure.
         let options = "sslmode=disable&options=-csynchronous_commit%3Doff%20-cclient_min_messages%3Derror"
-        let store = try await PostgresStore.open(PostgresDatabase(url: Secret(server.url(name, options: options))), term: term)
+        let store = try await PostgresStore.open(
+            PostgresDatabase(url: Secret(server.url(name, options: options))),
+            term: term
+        )
         async let code = AppendTests.code { try await store.setSetting("freeze", to: "on") }
         let cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE datname = $1 AND wait_event = 'SyncRep'"
         try await waitUntil("the commit waits") { try await !control.query(cancel, [name]).isEmpty }
@@ -92,7 +101,9 @@ import Testing
         #expect(try await store.outbox(.id(row.id)).map(\.id) == [row.id])
     }
 
-    @Test(arguments: ["postgres://u:hunter2@x@h/db", "postgres://u:hunter2/x@h/db", "postgres://u:hunter2@h/db?no=1", "hunter2"])
+    @Test(arguments: [
+        "postgres://u:hunter2@x@h/db", "postgres://u:hunter2/x@h/db", "postgres://u:hunter2@h/db?no=1", "hunter2",
+    ])
     func `a malformed URL is refused without showing the password`(url: String) {
         let error = #expect(throws: StoreError.self) { try PostgresDatabase(url: Secret(url)) }
         #expect(error?.code == .cannotOpen)

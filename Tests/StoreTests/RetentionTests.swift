@@ -53,15 +53,21 @@ private struct PowerFailure: Error {}
         }
     }
 
-    @Test(arguments: Backend.all, [
-        (RetentionPolicy(endedBefore: 10_000, olderThan: 2_500), ["run-1", "run-2"]),
-        (RetentionPolicy(endedBefore: 2_000, olderThan: 10_000), ["run-1"]),
-        (RetentionPolicy(endedBefore: 10_000, keeping: 2), ["run-1", "run-2", "run-3"]),
-        (RetentionPolicy(endedBefore: 3_000, keeping: 0), ["run-1", "run-2"]),
-        (RetentionPolicy(endedBefore: 10_000, olderThan: 10_000), ["run-1", "run-2", "run-3", "run-4"]),
-        (RetentionPolicy(endedBefore: 10_000), []), (RetentionPolicy(endedBefore: 10_000, keeping: 9), []),
-    ])
-    func `old and excess runs are pruned, and unfinished runs are kept`(on backend: Backend, example: (RetentionPolicy, [String])) async throws {
+    @Test(
+        arguments: Backend.all,
+        [
+            (RetentionPolicy(endedBefore: 10_000, olderThan: 2_500), ["run-1", "run-2"]),
+            (RetentionPolicy(endedBefore: 2_000, olderThan: 10_000), ["run-1"]),
+            (RetentionPolicy(endedBefore: 10_000, keeping: 2), ["run-1", "run-2", "run-3"]),
+            (RetentionPolicy(endedBefore: 3_000, keeping: 0), ["run-1", "run-2"]),
+            (RetentionPolicy(endedBefore: 10_000, olderThan: 10_000), ["run-1", "run-2", "run-3", "run-4"]),
+            (RetentionPolicy(endedBefore: 10_000), []), (RetentionPolicy(endedBefore: 10_000, keeping: 9), []),
+        ]
+    )
+    func `old and excess runs are pruned, and unfinished runs are kept`(
+        on backend: Backend,
+        example: (RetentionPolicy, [String])
+    ) async throws {
         let (rule, expected) = example
         let place = try await Self.filled(backend)
         let store = try await place.open()

@@ -72,7 +72,10 @@ final class StorePlace: Sendable {
             return
         }
         let server = try await SharedServer.shared.value
-        let url = server.url(try await server.createDatabase(), ports: backend == .pgbouncer ? [server.poolerPort] : nil)
+        let url = server.url(
+            try await server.createDatabase(),
+            ports: backend == .pgbouncer ? [server.poolerPort] : nil
+        )
         self.database = try PostgresDatabase(url: Secret(url))
     }
 
@@ -121,6 +124,8 @@ final class StorePlace: Sendable {
 extension PostgresDatabase {
     func startTerm() async throws -> UInt64? {
         try await PostgresSchema.prepare(self)
-        return try await self.query("UPDATE selfheal_store SET term = term + 1 RETURNING term")[0]["term"].flatMap { UInt64($0) }
+        return try await self.query("UPDATE selfheal_store SET term = term + 1 RETURNING term")[0]["term"].flatMap {
+            UInt64($0)
+        }
     }
 }

@@ -55,7 +55,11 @@ package struct StoreFinding: Hashable, Sendable {
             self.findings.append(Finding("store", .wrong, detail, remedy: "set another directory in 'store:'"))
         case .missing(_, true):
             self.findings.append(
-                Finding("store", .note, "\(facts.database.map { "the store in \($0)" } ?? facts.directory) will be created when the first run starts")
+                Finding(
+                    "store",
+                    .note,
+                    "\(facts.database.map { "the store in \($0)" } ?? facts.directory) will be created when the first run starts"
+                )
             )
         case .there(_, _, let unfinished, let inDoubt):
             if inDoubt > 0 {

@@ -163,7 +163,8 @@ final class WaitLimit: Sendable {
         guard let handle = unsafe self.handle else {
             throw .closed
         }
-        guard !(parameters + [statement]).contains(where: { $0.map { unsafe strlen($0) != $0.utf8.count } ?? false }) else {
+        guard !(parameters + [statement]).contains(where: { $0.map { unsafe strlen($0) != $0.utf8.count } ?? false })
+        else {
             throw .zeroByte
         }
         let values = unsafe parameters.map { text in unsafe text.flatMap { unsafe UnsafePointer(strdup($0)) } }

@@ -98,7 +98,9 @@ package struct PostgresCopyTarget: CopyTarget {
     }
 
     package func commit(term: UInt64) async throws(StoreError) {
-        try await self.transaction.query("SELECT setval('selfheal_outbox_number_seq', max(number)) FROM selfheal_outbox")
+        try await self.transaction.query(
+            "SELECT setval('selfheal_outbox_number_seq', max(number)) FROM selfheal_outbox"
+        )
         try await self.transaction.query("UPDATE selfheal_store SET term = greatest(term, $1)", ["\(term)"])
         try await self.transaction.query("COMMIT")
     }

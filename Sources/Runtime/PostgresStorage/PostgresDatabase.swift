@@ -66,7 +66,9 @@ package final class PostgresDatabase: Sendable {
     }
 
     func read(_ sql: String, _ parameters: [String?]) async throws(StoreError) -> [Row] {
-        try await self.send([(sql, parameters.map { $0?.withoutZeros })], within: Self.timeout, through: self.readers)[0]
+        try await self.send([(sql, parameters.map { $0?.withoutZeros })], within: Self.timeout, through: self.readers)[
+            0
+        ]
     }
 
     private func send(

@@ -61,7 +61,12 @@ extension PostgresStore {
             }
         let sql = "SELECT * FROM selfheal_audit WHERE \(condition) LIMIT \(AuditRange.pageSize)"
         return try await self.read(sql, ["\(number)"]).map {
-            AuditRow(number: $0.number("number") ?? 0, at: $0.number("at") ?? 0, hash: $0.text("hash"), body: $0["body"])
+            AuditRow(
+                number: $0.number("number") ?? 0,
+                at: $0.number("at") ?? 0,
+                hash: $0.text("hash"),
+                body: $0["body"]
+            )
         }
     }
 }
@@ -99,7 +104,8 @@ extension PostgresStore {
         return statuses
     }
 
-    package func outboxCounts(at now: Instant, expiredSince: Instant) async throws(StoreError) -> [String: OutboxCounts] {
+    package func outboxCounts(at now: Instant, expiredSince: Instant) async throws(StoreError) -> [String: OutboxCounts]
+    {
         let sql = """
             SELECT channel, count(*) FILTER (WHERE state = 'pending') AS queued,
                 count(*) FILTER (WHERE state = 'expired') AS expired

@@ -9,7 +9,8 @@ extension PostgresStore {
     private static let isVisible = "state <> '\(Pruning.mark)'"
 
     /// One statement returns the run's row, the checksum before the first record, and the records.
-    package func readRecords(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord] {
+    package func readRecords(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord]
+    {
         let rows = try await self.read(
             """
             WITH head AS (

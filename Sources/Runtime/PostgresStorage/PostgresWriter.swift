@@ -16,7 +16,8 @@ struct PostgresWriter {
     /// It is valid because this is the only writer of its term, and every append also checks it against the store.
     private var tails: [String: ChainTail] = [:]
 
-    init(_ database: PostgresDatabase, _ queue: WriteQueue, term: UInt64?, beforeCommit: (@Sendable () throws -> Void)?) {
+    init(_ database: PostgresDatabase, _ queue: WriteQueue, term: UInt64?, beforeCommit: (@Sendable () throws -> Void)?)
+    {
         self.database = database
         self.queue = queue
         self.term = term

@@ -152,7 +152,8 @@ struct WriteEncoding {
         }
         for row in changes.added {
             list.append([
-                "change": "add", "id": .stored(row.id), "cluster": .stored(row.cluster), "channel": .stored(row.channel),
+                "change": "add", "id": .stored(row.id), "cluster": .stored(row.cluster),
+                "channel": .stored(row.channel),
                 "incident": .stored(row.message.incident), "escalation": .stored(row.escalation),
                 "due_at": .int(row.dueAt.milliseconds), "body": .string(try JSONEncoding.encode(row).text),
             ])
@@ -170,7 +171,9 @@ struct WriteEncoding {
             ])
         }
         for (name, status) in changes.statuses {
-            list.append(["change": "status", "name": .stored(name), "body": .string(try JSONEncoding.encode(status).text)])
+            list.append([
+                "change": "status", "name": .stored(name), "body": .string(try JSONEncoding.encode(status).text),
+            ])
         }
         return list
     }

@@ -106,6 +106,9 @@ package enum StoreCopy {
 
 extension StoreError {
     package static func takenDuringCopy(_ store: String) -> Self {
-        Self(.heldByAnotherEngine(pid: nil), "an engine opened the store \(store) during the copy; stop it and try again")
+        Self(
+            .heldByAnotherEngine(pid: nil),
+            "an engine opened the store \(store) during the copy; stop it and try again"
+        )
     }
 }

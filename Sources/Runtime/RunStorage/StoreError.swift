@@ -115,7 +115,10 @@ extension StoreError {
     }
 
     package static func migrated(_ store: String, to destination: String) -> Self {
-        Self(.migrated, "the store \(store) was migrated to \(destination); change 'store:' in the configuration to use that")
+        Self(
+            .migrated,
+            "the store \(store) was migrated to \(destination); change 'store:' in the configuration to use that"
+        )
     }
 
     package static func notEmpty(_ store: String) -> Self {

@@ -114,10 +114,15 @@ package final class SQLiteCopyTarget: CopyTarget {
     }
 
     package func insert(_ rows: [[String?]], into table: StoreTable) async throws(StoreError) {
-        let (columns, values) = (table.columns.joined(separator: ", "), databaseQuestionMarks(count: table.columns.count))
+        let (columns, values) = (
+            table.columns.joined(separator: ", "), databaseQuestionMarks(count: table.columns.count)
+        )
         do {
             try await self.database.writeWithoutTransaction { database in
-                let insert = try PreparedWrite("INSERT INTO \(table.name) (\(columns)) VALUES (\(values))", in: database)
+                let insert = try PreparedWrite(
+                    "INSERT INTO \(table.name) (\(columns)) VALUES (\(values))",
+                    in: database
+                )
                 for row in rows {
                     for (index, value) in row.enumerated() {
                         try insert.bind(value, at: Int32(index + 1))

@@ -5,7 +5,8 @@ import GRDB
 package import RunStorage
 
 extension SQLiteStore {
-    package func readRecords(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord] {
+    package func readRecords(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord]
+    {
         try await self.read { database in
             guard let row = try Row.fetchOne(database, sql: Self.selectOne, arguments: [run]) else {
                 throw StoreError.unknownRun(run)
@@ -105,7 +106,9 @@ extension SQLiteStore {
         }
         if let runbooks {
             // The plus keeps SQLite from preferring the runbook's index to that of a rare state.
-            let isRare = state.map((RunFilter.unfinishedStates + [RunFilter.unfinishedState, "ended_in_doubt"]).contains)
+            let isRare = state.map(
+                (RunFilter.unfinishedStates + [RunFilter.unfinishedState, "ended_in_doubt"]).contains
+            )
             sql += " AND \(isRare == true ? "+" : "")runbook IN (\(databaseQuestionMarks(count: runbooks.count)))"
             arguments += StatementArguments(runbooks)
         }

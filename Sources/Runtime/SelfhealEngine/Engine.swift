@@ -86,7 +86,10 @@ package final class Engine: Sendable {
     ///
     /// - Throws: ``EngineError`` if another engine holds the store, if it cannot be written, or if a channel is
     ///   invalid.
-    package static func open(_ configuration: SelfhealConfiguration, store: (any Store)? = nil) throws(EngineError) -> Engine {
+    package static func open(
+        _ configuration: SelfhealConfiguration,
+        store: (any Store)? = nil
+    ) throws(EngineError) -> Engine {
         let engine = try Engine(configuration, store: store)
         do {
             let server = try ControlServer.start(

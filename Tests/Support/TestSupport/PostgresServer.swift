@@ -62,7 +62,9 @@ package final class PostgresServer {
     package func createCertificate() throws -> String {
         let (key, certificate) = ("\(self.data)/server.key", "\(self.data)/server.crt")
         let words =
-            Self.unprivileged + ["/usr/bin/openssl", "req", "-x509", "-nodes", "-newkey", "ed25519", "-subj", "/CN=127.0.0.1"]
+            Self.unprivileged + [
+                "/usr/bin/openssl", "req", "-x509", "-nodes", "-newkey", "ed25519", "-subj", "/CN=127.0.0.1",
+            ]
         guard try runProgram(words[0], words.dropFirst() + ["-keyout", key, "-out", certificate]) == 0 else {
             throw Failure(description: "openssl could not create a certificate")
         }

@@ -21,7 +21,9 @@ struct DoctorReportText {
             parts.append(self.hosts)
         }
         if let store = self.examination.store {
-            var lines = [Self.line("store", store.facts.database ?? store.facts.directory), Self.line("", store.summary)]
+            var lines = [
+                Self.line("store", store.facts.database ?? store.facts.directory), Self.line("", store.summary),
+            ]
             for channel in self.examination.channels {
                 let state =
                     switch channel.finding.grade {

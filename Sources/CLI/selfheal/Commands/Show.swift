@@ -163,7 +163,8 @@ struct JournalReader {
             return JournalReader(store: try await StoreAccess.open(configuration, for: .reading))
         } catch {
             if case .noStore = error.code {
-                let place = configuration.storePostgres == nil ? "directory '\(configuration.storeDirectory)'" : "database"
+                let place =
+                    configuration.storePostgres == nil ? "directory '\(configuration.storeDirectory)'" : "database"
                 Terminal.printMessage("there are no runs yet: the \(place) has no store")
                 throw ExitCode.negativeResult
             }

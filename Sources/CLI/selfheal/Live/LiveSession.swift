@@ -25,10 +25,15 @@ struct LiveSession {
 
     static func open(_ configuration: SelfhealConfiguration, isQuiet: Bool) async throws -> LiveSession {
         do throws(EngineError) {
-            return LiveSession(engine: try await Engine.openConfigured(configuration), printer: ProgressPrinter(isQuiet: isQuiet))
+            return LiveSession(
+                engine: try await Engine.openConfigured(configuration),
+                printer: ProgressPrinter(isQuiet: isQuiet)
+            )
         } catch {
             Terminal.printMessage(error.message)
-            if error.isHeld, configuration.storePostgres == nil || StoreState(configuration: configuration).engine != nil {
+            if error.isHeld,
+                configuration.storePostgres == nil || StoreState(configuration: configuration).engine != nil
+            {
                 Terminal.printMessage("help: \(await StoreState(configuration: configuration).holder())")
             }
             throw ExitCode.weFailed

@@ -78,10 +78,10 @@ package struct OperatorClient: Sendable {
     ) async throws(EngineError) -> OperatorAnswer {
         do {
             return try await StoreAccess.using(self.configuration, for: .writing) { store in
-            let audit = try AuditTrail(store: store, configuration: self.configuration)
-            return try await OperatorAnswer {
-                try await audit.recording(request, by: self.configuration.localPrincipal) { try await body(audit) }
-            }
+                let audit = try AuditTrail(store: store, configuration: self.configuration)
+                return try await OperatorAnswer {
+                    try await audit.recording(request, by: self.configuration.localPrincipal) { try await body(audit) }
+                }
             }
         } catch {
             throw EngineError(describing: error)
@@ -183,31 +183,31 @@ package struct OperatorClient: Sendable {
     private func sendToStore(_ request: OperatorRequest) async throws(EngineError) -> OperatorAnswer {
         do {
             return try await StoreAccess.using(self.configuration, for: .writing) { store in
-            let run = RunID(try await store.findRun(request.run).id)
-            let audit = try AuditTrail(store: store, configuration: self.configuration)
-            let operatorService = OperatorService(
-                configuration: try await CredentialService(audit: audit).addingGroups(to: self.configuration),
-                acknowledge: PendingPages(audit: audit, dispatcher: nil).acknowledge
-            )
-            let principal = self.configuration.localPrincipal
-            var answer = try await OperatorAnswer {
-                try await audit.recording(request, by: principal) {
-                    try await operatorService.perform(
-                        request,
-                        as: principal,
-                        on: StoredRun(id: run, store: store, audit: audit) {
-                            RunNotices(binding: $0, configuration: { self.configuration }, dispatcher: nil)
-                        }
-                    )
+                let run = RunID(try await store.findRun(request.run).id)
+                let audit = try AuditTrail(store: store, configuration: self.configuration)
+                let operatorService = OperatorService(
+                    configuration: try await CredentialService(audit: audit).addingGroups(to: self.configuration),
+                    acknowledge: PendingPages(audit: audit, dispatcher: nil).acknowledge
+                )
+                let principal = self.configuration.localPrincipal
+                var answer = try await OperatorAnswer {
+                    try await audit.recording(request, by: principal) {
+                        try await operatorService.perform(
+                            request,
+                            as: principal,
+                            on: StoredRun(id: run, store: store, audit: audit) {
+                                RunNotices(binding: $0, configuration: { self.configuration }, dispatcher: nil)
+                            }
+                        )
+                    }
                 }
-            }
-            let isOver = try await StoredRun(id: run, store: store).machine().outcome
-            if answer.isDone, answer.digest == nil {
-                answer.text +=
-                    isOver.map { "; it has ended: \($0.rawValue)" }
-                    ?? "; no engine is running; continue the run with 'selfheal resume \(run)'"
-            }
-            return answer
+                let isOver = try await StoredRun(id: run, store: store).machine().outcome
+                if answer.isDone, answer.digest == nil {
+                    answer.text +=
+                        isOver.map { "; it has ended: \($0.rawValue)" }
+                        ?? "; no engine is running; continue the run with 'selfheal resume \(run)'"
+                }
+                return answer
             }
         } catch {
             throw EngineError(describing: error)

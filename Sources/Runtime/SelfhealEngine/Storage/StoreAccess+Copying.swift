@@ -44,7 +44,11 @@ extension StoreAccess {
             let target = try await PostgresCopyTarget(database)
             try await SharedAuditKeys(configuration, database).require(signing: true)
             try await self.move(source, to: target)
-            return StoreMigration(source: source.name, target: target.name, unfinished: try await self.unfinished(configuration))
+            return StoreMigration(
+                source: source.name,
+                target: target.name,
+                unfinished: try await self.unfinished(configuration)
+            )
         }
     }
 
@@ -60,7 +64,11 @@ extension StoreAccess {
             let source = try await PostgresCopySource(database)
             let target = try SQLiteCopyTarget(directory: local.storeDirectory.absolutePath)
             try await self.move(source, to: target)
-            return StoreMigration(source: source.name, target: target.name, unfinished: try await self.unfinished(local))
+            return StoreMigration(
+                source: source.name,
+                target: target.name,
+                unfinished: try await self.unfinished(local)
+            )
         }
     }
 

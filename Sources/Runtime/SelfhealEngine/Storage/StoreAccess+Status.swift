@@ -22,7 +22,9 @@ extension StoreAccess {
     /// Inspects the store without locking, creating or writing anything.
     package static func inspect(_ configuration: SelfhealConfiguration) async -> StoreInspection {
         let doubtful = RunState.endedInDoubt.rawValue
-        var found = StoreInspection(status: await StoreStatus.of(directory: configuration.storeDirectory, doubtful: doubtful))
+        var found = StoreInspection(
+            status: await StoreStatus.of(directory: configuration.storeDirectory, doubtful: doubtful)
+        )
         guard let url = configuration.storePostgres else {
             return found
         }
@@ -54,7 +56,8 @@ extension StoreAccess {
             }
         } catch {
             found.status.state =
-                error.code == .noStore ? .missing(nearest: configuration.storeDirectory, isWritable: true) : .refused(error)
+                error.code == .noStore
+                ? .missing(nearest: configuration.storeDirectory, isWritable: true) : .refused(error)
         }
         return found
     }

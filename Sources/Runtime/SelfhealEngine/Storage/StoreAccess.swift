@@ -88,15 +88,20 @@ package enum StoreAccess {
         return try? await PostgresDatabase(url: url).query(sql).first?["holder"]
     }
 
-    static func openSQLite(_ configuration: SelfhealConfiguration, for purpose: Purpose) throws(StoreError) -> any Store {
+    static func openSQLite(_ configuration: SelfhealConfiguration, for purpose: Purpose) throws(StoreError) -> any Store
+    {
         guard configuration.storePostgres == nil else {
             throw StoreError(.cannotOpen, "this command does not support 'store.postgres'")
         }
-        return try SQLiteStore.open(directory: configuration.storeDirectory, mode: purpose == .writing ? .engine : .readOnly)
+        return try SQLiteStore.open(
+            directory: configuration.storeDirectory,
+            mode: purpose == .writing ? .engine : .readOnly
+        )
     }
 
     static func unmigratedStore(_ configuration: SelfhealConfiguration) -> StoreError? {
-        guard let local = try? SQLiteCopySource(directory: configuration.storeDirectory), local.destination == nil else {
+        guard let local = try? SQLiteCopySource(directory: configuration.storeDirectory), local.destination == nil
+        else {
             return nil
         }
         return StoreError(
