@@ -184,6 +184,14 @@ let package = Package(
             "Runtime/SlackApprovals",
             ["ControlAPI", "CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "SystemIO", "WebSocketClient"]
         ),
+        module(
+            "Runtime/Peers",
+            [
+                "CLinux", "ControlAPI", "ControlSocket", "Crypto", "CurlTransfer", "HTTPService", "LiveProbes",
+                "Monitoring", "Probes", "RunCore", "RunPlan", "RunPorts", "RunVocabulary", "SSHClient",
+                "SelfhealConfiguration", "SocketAPI",
+            ]
+        ),
         module("Runtime/RunStorage", ["Outbox", "RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
@@ -202,9 +210,10 @@ let package = Package(
         module(
             "Runtime/SelfhealDaemon",
             [
-                "Console", "ControlAPI", "Doctor", "HTTPService", "Logging", "Monitoring", "Notifications", "Outbox",
-                "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration",
-                "SelfhealEngine", "SlackApprovals", "SystemIO", "WebAPI",
+                "Console", "ControlAPI", "ControlSocket", "Doctor", "HTTPService", "Logging", "Monitoring",
+                "Notifications", "Outbox", "Peers", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage",
+                "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO",
+                "WebAPI",
             ]
         ),
 
@@ -492,10 +501,10 @@ let package = Package(
         tests(
             "SelfhealDaemonTests",
             [
-                "CELExpressions", "ControlAPI", "Logging", "Monitoring", "Notifications", "Outbox", "RunCore",
-                "RunPlan", "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML",
-                "SQLiteStorage", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "SystemIO",
-                "TestSupport",
+                "CELExpressions", "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "Outbox",
+                "Peers", "RunCore", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary",
+                "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealDaemon",
+                "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
             ]
         ),
         tests(

@@ -22,7 +22,7 @@ final class Service: Sendable {
         let description: String
     }
 
-    private struct Silent: RunObserver {
+    struct Silent: RunObserver {
         func happened(_ event: RunEvent, in run: RunID) {}
         func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {}
         func printed(_ output: CommandOutput, in run: RunID) {}

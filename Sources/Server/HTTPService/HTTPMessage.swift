@@ -14,6 +14,8 @@ package struct HTTPRequest: Hashable, Sendable {
     package var method: String
     /// The path without the query.
     package var path: String
+    /// The path and the query, as the client sent them.
+    package var target: String
     /// The headers in their original order, with lowercase names.
     package var headers: [HTTPHeader]
     package var body: [UInt8]
@@ -26,6 +28,7 @@ package struct HTTPRequest: Hashable, Sendable {
     package init(method: String, path: String, headers: [HTTPHeader] = [], body: [UInt8] = []) {
         self.method = method
         self.path = path
+        self.target = path
         self.headers = headers
         self.body = body
     }

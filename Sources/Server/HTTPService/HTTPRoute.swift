@@ -107,6 +107,9 @@ extension Request {
             body: Array(body.readableBytesView)
         )
         request.client = context.client
+        request.target = self.head.path ?? "/"
+        // The library moves this header out of the list.
+        request.headers += self.head.authority.map { [HTTPHeader("host", $0)] } ?? []
         for (name, value) in context.parameters {
             request.parameters[String(name)] = String(value)
         }
@@ -130,7 +133,10 @@ extension Request {
             response.headers[.contentLength] = nil
         }
         for header in answer.headers {
-            if let name = HTTPField.Name(header.name) {
+            // The answer to a forwarded HEAD request brings its own length.
+            if HTTPField.Name(header.name) == .contentLength {
+                response.headers[.contentLength] = header.value
+            } else if let name = HTTPField.Name(header.name) {
                 response.headers.append(HTTPField(name: name, value: header.value))
             }
         }

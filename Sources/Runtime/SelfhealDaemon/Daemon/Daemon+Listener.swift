@@ -47,6 +47,7 @@ extension Daemon {
         hooks.middleware = { [network = NetworkGuard()] request, next in
             await httpRoutes.answer(request, behind: network, by: next)
         }
+        hooks = self.dependencies.followers?.admitting(to: hooks) ?? hooks
         var tls: (@Sendable () -> ServerTLS)?
         if let first = self.listenerTLS.current.withLock({ $0 }) {
             tls = { [listenerTLS = self.listenerTLS] in listenerTLS.current.withLock { $0 } ?? first }

@@ -32,7 +32,11 @@ extension Daemon {
     var probeSources: ProbeSources {
         let configuration = self.configuration
         let own = SharingProber(base: self.engine.monitors, answers: self.answers, settings: configuration.watch)
-        return ProbeSources(prober: self.dependencies.monitors ?? own, configuration: configuration)
+        var prober = self.dependencies.monitors ?? own
+        if let shared = self.dependencies.followers?.probes {
+            prober = InstanceProber(base: prober, shared: shared, settings: configuration.watch)
+        }
+        return ProbeSources(prober: prober, configuration: configuration)
     }
 
     func healthCheck(at node: NodeName, by monitor: String, _ probeSources: ProbeSources) async {

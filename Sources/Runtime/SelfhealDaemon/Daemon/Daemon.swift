@@ -1,9 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import ControlAPI
 import HTTPService
 package import Logging
 import Monitoring
+import Peers
 import RunCore
 package import RunPlan
 package import RunPorts
@@ -35,6 +37,10 @@ package struct Daemon: Sendable {
         package var monitors: (any ProbeRunner)?
         /// Exits the process after a store failure, so that the next process reopens the store.
         package var giveUp: @Sendable (_ reason: String) -> Void
+        /// The instances that share the store, if this daemon is their leader; its term must be the store's.
+        package var instances: (@Sendable () -> InstanceView)?
+        /// The link to those instances, which all monitors share.
+        var followers: Followers?
 
         package init(
             logger: Logger,
@@ -43,7 +49,8 @@ package struct Daemon: Sendable {
             manager: SystemdNotifier = SystemdNotifier(environment: [:], process: 0),
             source: Source? = nil,
             monitors: (any ProbeRunner)? = nil,
-            giveUp: @escaping @Sendable (_ reason: String) -> Void = { _ in }
+            giveUp: @escaping @Sendable (_ reason: String) -> Void = { _ in },
+            instances: (@Sendable () -> InstanceView)? = nil
         ) {
             self.logger = logger
             self.observer = observer
@@ -52,6 +59,7 @@ package struct Daemon: Sendable {
             self.source = source
             self.monitors = monitors
             self.giveUp = giveUp
+            self.instances = instances
         }
     }
 
@@ -151,6 +159,10 @@ package struct Daemon: Sendable {
     let manualRuns = ManualRunQueue()
 
     package init(engine: Engine, runbooks: [Runbook], dependencies: Dependencies) {
+        var dependencies = dependencies
+        dependencies.followers = dependencies.instances.map { [logger = dependencies.logger] in
+            Followers(of: engine, view: $0, logger: logger)
+        }
         let configuration = engine.configuration
         let metrics = DaemonMetrics(inventory: configuration.spanningInventory)
         let spanning =
@@ -215,6 +227,7 @@ package struct Daemon: Sendable {
             work.addTask { await whole.summarizeAnonymousAccesses() }
             work.addTask { await whole.pruneAuditLog() }
             work.addTask { await whole.takeSlackVotes() }
+            work.addTask { await self.dependencies.followers?.probes.run() }
             work.addTask { await self.engine.prepareLocalCommands() }
             if let listener {
                 work.addTask { await whole.keepListening(listener) }

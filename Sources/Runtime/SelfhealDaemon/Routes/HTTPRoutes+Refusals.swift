@@ -86,7 +86,7 @@ extension HTTPRoutes {
 }
 
 extension HTTPRequest {
-    fileprivate var isForAlerts: Bool {
+    var isForAlerts: Bool {
         self.isForAlertmanager || self.path.hasPrefix("/webhooks/")
     }
 

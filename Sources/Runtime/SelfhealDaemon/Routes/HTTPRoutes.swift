@@ -6,6 +6,7 @@ import ControlAPI
 import HTTPService
 import Monitoring
 import Notifications
+import Peers
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
@@ -88,7 +89,12 @@ struct HTTPRoutes: Sendable {
                 channels: (try? await self.engine.channelHealth()) ?? []
             )
         )
-        return HTTPAnswer(200, text, contentType: "text/plain; version=0.0.4; charset=utf-8")
+        var instances = MetricsPage(clusters: [:])
+        instances.leader(true)
+        if let followers = self.monitors[0].dependencies.followers {
+            instances.sharedProbes(followers.probes.counts)
+        }
+        return HTTPAnswer(200, text + instances.text, contentType: MetricsPage.contentType)
     }
 
     /// The reason that the daemon is unhealthy, or `nil`.

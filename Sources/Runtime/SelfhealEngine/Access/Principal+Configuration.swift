@@ -9,9 +9,17 @@ package import SelfhealConfiguration
 extension SelfhealConfiguration {
     /// Identifies a user of this machine; `uid` is `nil` if only the name is known.
     package func principal(unixUser: String?, uid: UInt32? = nil) -> Principal {
+        self.principal(
+            unixUser: unixUser,
+            isEngineUser: unixUser != nil && unixUser == UnixUser.current,
+            isPrivileged: uid == geteuid() || uid == 0
+        )
+    }
+
+    /// Identifies a user of any instance's machine.
+    package func principal(unixUser: String?, isEngineUser: Bool, isPrivileged: Bool) -> Principal {
         let person = self.people.first { $0.unixUser != nil && $0.unixUser == unixUser }
         let account = unixUser ?? "unknown"
-        let isEngineUser = unixUser != nil && unixUser == UnixUser.current
         // The engine's own user has no roles unless it is listed, and could change the permissions anyway.
         let granted = person == nil && isEngineUser ? nil : self.permissions(of: person?.roles ?? [])
         return Principal(
@@ -20,7 +28,7 @@ extension SelfhealConfiguration {
             authentication: .unixUser(account),
             isListed: person != nil,
             isEngineUser: isEngineUser,
-            isPrivileged: uid == geteuid() || uid == 0,
+            isPrivileged: isPrivileged,
             permissions: granted ?? [Permission(nil)]
         )
     }

@@ -1,9 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ControlAPI
+package import ControlAPI
 import RunPlan
 import RunVocabulary
+
+extension Engine {
+    /// The operations of the control socket, for requests that a follower has forwarded.
+    package var auditedControl: any ControlAPI {
+        AuditedControl(engine: self)
+    }
+}
 
 /// Records the requests that arrive on the control socket.
 struct AuditedControl: ControlAPI {
