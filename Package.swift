@@ -179,6 +179,13 @@ let package = Package(
                 "SelfhealEngine",
             ]
         ),
+        module(
+            "Runtime/Backups",
+            [
+                "CLinux", "CronCalendar", "Crypto", "CurlTransfer", "RunReports", "RunStorage", "RunVocabulary",
+                "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
+            ]
+        ),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
         module(
             "Runtime/SlackApprovals",
@@ -278,13 +285,14 @@ let package = Package(
         executable(
             "CLI/selfheal",
             [
-                "ArgumentParser", "AuditLog", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer",
-                "Doctor", "DoctorChecks", "Escalations", "HostCommands", "InventoryImport", "KeyTables", "LabBrokers",
-                "LabCluster", "LanguageServer", "LiveProbes", "Logging", "Monitoring", "Notifications", "Outbox",
-                "Probes", "ProjectFiles", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator",
-                "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
-                "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
+                "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
+                "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "HostCommands",
+                "InventoryImport", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Logging",
+                "Monitoring", "Notifications", "Outbox", "Probes", "ProjectFiles", "RunCore", "RunPlan", "RunPorts",
+                "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
+                "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML",
+                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI",
+                "Subprocess", "SystemIO", "WebAPI",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -513,6 +521,13 @@ let package = Package(
                 "ControlAPI", "ControlSocket", "Monitoring", "Outbox", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
                 "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML",
                 "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
+            ]
+        ),
+        tests(
+            "BackupTests",
+            [
+                "Backups", "RunVocabulary", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
+                "TestSupport",
             ]
         ),
         tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]),

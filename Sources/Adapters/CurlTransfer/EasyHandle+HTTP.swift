@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CLibcurl
+import RunVocabulary
 
 extension EasyHandle {
     func prepare(_ request: HTTPRequest) {
@@ -22,6 +23,11 @@ extension EasyHandle {
         if let identity = request.identity {
             self.set(CURLOPT_SSLCERT, identity.certificate)
             self.set(CURLOPT_SSLKEY, identity.key)
+        }
+        if let signer = request.s3Signer {
+            self.set(CURLOPT_AWS_SIGV4, "aws:amz:\(signer.region):s3")
+            self.set(CURLOPT_USERNAME, signer.accessKey.reveal())
+            self.set(CURLOPT_PASSWORD, signer.secretKey.reveal())
         }
         self.received.bodyLimit = request.responseLimit
         self.received.truncatesBody = request.truncatesResponse
@@ -102,7 +108,8 @@ extension HTTPRequest {
         var lines = self.headers.map { $0.value.isEmpty ? "\($0.name);" : "\($0.name): \($0.value)" }
         let names = Set(self.headers.map { $0.name.lowercased() })
         // Disable `Expect: 100-continue`, which can delay the body by a second.
-        if !names.contains("expect") { lines.append("Expect:") }
+        // Some versions of libcurl would sign the suppressed header.
+        if !names.contains("expect"), self.s3Signer == nil { lines.append("Expect:") }
         if !names.contains("content-type") { lines.append("Content-Type:") }
         return lines
     }

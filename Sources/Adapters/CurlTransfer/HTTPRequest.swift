@@ -1,11 +1,26 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunVocabulary
+
 /// An HTTP request and its limits.
 ///
 /// Redirects are never followed, because a request that was approved for one destination must not reach another. Every
 /// status yields an ``HTTPResponse``. Only a request without a complete response throws.
 package struct HTTPRequest: Sendable {
+    /// The credentials with which libcurl signs a request to S3, using AWS Signature Version 4.
+    package struct S3Signer: Sendable {
+        let region: String
+        let accessKey: Secret<String>
+        let secretKey: Secret<String>
+
+        package init(region: String, accessKey: Secret<String>, secretKey: Secret<String>) {
+            self.region = region
+            self.accessKey = accessKey
+            self.secretKey = secretKey
+        }
+    }
+
     /// The default maximum size of a response body.
     package static let defaultResponseLimit = 1 << 20
 
@@ -35,6 +50,7 @@ package struct HTTPRequest: Sendable {
     /// The client certificate to present.
     package var identity: TLSConnection.Identity?
     package var proxy: HTTPProxy
+    package var s3Signer: S3Signer?
 
     package init(
         method: String = "GET",

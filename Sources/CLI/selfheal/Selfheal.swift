@@ -38,6 +38,7 @@ struct Selfheal: AsyncParsableCommand {
                     LoginLink.self, AuditCommand.self,
                 ]
             ),
+            CommandGroup(name: "Backups", subcommands: [BackupCommand.self, Restore.self]),
             CommandGroup(name: "Lab", subcommands: [Lab.self]),
         ]
     )

@@ -28,6 +28,7 @@ package struct AuditEvent: Sendable {
         case configurationLoaded = "configuration.loaded"
         case configurationReloaded = "configuration.reloaded"
         case configurationRefused = "configuration.refused"
+        case historyLost = "store.history_lost"
         case checkpoint = "audit.checkpoint"
         case pruned = "audit.pruned"
 

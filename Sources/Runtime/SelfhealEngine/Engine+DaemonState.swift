@@ -91,8 +91,12 @@ extension Engine {
     }
 
     /// Returns the time up to which a daemon last monitored, or `nil` if none ever has.
+    ///
+    /// After a restore that is unknown, so it is taken to be the time of the restore.
     package func watchedUntil(in scope: MonitorScope = .main) async throws -> Instant? {
-        try await self.store.value(for: StateKeys.watchedUntil(scope)).map { Instant(milliseconds: $0) }
+        let restored = try await self.store.value(for: StateKeys.restoredAt) ?? 0
+        return try await self.store.value(for: StateKeys.watchedUntil(scope))
+            .map { Instant(milliseconds: max($0, restored)) }
     }
 
     package func setWatchedUntil(_ moment: Instant, in scope: MonitorScope = .main) async throws {

@@ -401,16 +401,18 @@ package final class Engine: Sendable {
         #else
         let log = log.notifying(notices)
         #endif
+        let runners = Self.runners(
+            GuardedCommands(base: KafkaCommands(base: commands, inventory: binding.inventory), guardRails: guardRails),
+            GuardedRequests(base: requests, guardRails: guardRails),
+            after: isFresh ? nil : try await LostHistory(of: run, in: self.store, receipts: commands)
+        )
         self.outbox.start()
         let driver = RunDriver(
             binding: binding,
             dependencies: RunDriver.Dependencies(
                 log: log,
-                commands: GuardedCommands(
-                    base: KafkaCommands(base: commands, inventory: binding.inventory),
-                    guardRails: guardRails
-                ),
-                requests: GuardedRequests(base: requests, guardRails: guardRails),
+                commands: runners.commands,
+                requests: runners.requests,
                 probes: probes,
                 messenger: self.outbox,
                 observer: observer,

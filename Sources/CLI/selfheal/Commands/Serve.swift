@@ -83,7 +83,8 @@ struct Serve: AsyncParsableCommand {
                         try self.prepareLog(loaded.0)
                         return loaded
                     },
-                    adopted: { target.adopt(self.logging($0)) }
+                    adopted: { target.adopt(self.logging($0)) },
+                    backups: files.backupInputs
                 ),
                 giveUp: { reason in
                     Terminal.printMessage(

@@ -19,6 +19,8 @@ final class ServiceFiles: Sendable {
         /// The files that make up the configuration, including those that would be read if they existed.
         var configuration: [String]
         var runbooks: [String] = []
+        /// The configuration that was last loaded without errors, and the files that it was read from.
+        var loaded: (configuration: SelfhealConfiguration, sources: [String])?
         var requests = 0
         /// Whether monitoring has started.
         ///
@@ -88,7 +90,19 @@ final class ServiceFiles: Sendable {
     func loadConfiguration() throws -> SelfhealConfiguration {
         let loaded = try self.configuration.loadFiles()
         self.found.withLock { $0.configuration = loaded.watchedFiles }
-        return try self.configuration.report(loaded).configuration
+        let configuration = try self.configuration.report(loaded).configuration
+        try BackupCommand.checkSchedule(configuration.backup)
+        self.found.withLock { $0.loaded = (configuration, loaded.files.map(\.path)) }
+        return configuration
+    }
+
+    var backupInputs: Daemon.BackupInputs {
+        Daemon.BackupInputs(environment: Environment.all) {
+            guard let (configuration, sources) = self.found.withLock({ $0.loaded }) else {
+                return []
+            }
+            return BackupFiles.paths(of: configuration, readFrom: sources, runbooks: self.runbooks)
+        }
     }
 
     // MARK: Runbooks

@@ -78,13 +78,17 @@ package struct Daemon: Sendable {
         ///
         /// It must not block.
         package var adopted: @Sendable (SelfhealConfiguration) -> Void
+        /// Without them the daemon creates no backups.
+        package var backups: BackupInputs?
 
         package init(
             loaded: String? = nil,
             state: @escaping @Sendable () -> String,
             load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Runbook]),
-            adopted: @escaping @Sendable (SelfhealConfiguration) -> Void = { _ in }
+            adopted: @escaping @Sendable (SelfhealConfiguration) -> Void = { _ in },
+            backups: BackupInputs? = nil
         ) {
+            self.backups = backups
             self.loaded = loaded
             self.state = state
             self.load = load
@@ -226,6 +230,7 @@ package struct Daemon: Sendable {
             work.addTask { await whole.publishAuditCheckpoints() }
             work.addTask { await whole.summarizeAnonymousAccesses() }
             work.addTask { await whole.pruneAuditLog() }
+            work.addTask { await whole.createScheduledBackups() }
             work.addTask { await whole.takeSlackVotes() }
             work.addTask { await self.dependencies.followers?.probes.run() }
             work.addTask { await self.engine.prepareLocalCommands() }

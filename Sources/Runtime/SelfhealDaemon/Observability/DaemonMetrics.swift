@@ -96,6 +96,7 @@ package final class DaemonMetrics: Sendable {
 
     private let state = Mutex(State())
     let deliveries = DeliveryMetrics()
+    let backups = BackupMetrics()
 
     package init(inventory: Inventory) {
         self.watch(inventory)
@@ -299,6 +300,7 @@ package final class DaemonMetrics: Sendable {
         page.one("kafka_healing_memory_usage_bytes", "gauge", "The daemon's memory usage.", Self.memory())
         Self.others(state, moment, &page)
         self.deliveries.write(moment.channels, to: &page)
+        self.backups.write(to: &page)
         return page.text
     }
 

@@ -54,6 +54,19 @@ final class AdmissionGuard: Sendable {
         return report
     }
 
+    /// Counts an action that was already sent as a change, while `body` finds its result.
+    func count(_ act: Action, by body: () async -> CommandReport) async -> CommandReport {
+        guard act.effectClass.isMutating else {
+            return await body()
+        }
+        var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
+        let evidence = Admission.Evidence(now: self.clock.now, limits: BlastRadiusLimits(), observations: nil)
+        _ = self.update { $0.admit(&ticket, given: evidence, ledger: &$1) }
+        let report = await body()
+        self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, ledger: &$1) }
+        return report
+    }
+
     /// The probes and the first health checks can take seconds, so the freeze is read last.
     ///
     /// A freeze that cannot be read applies.

@@ -26,6 +26,15 @@ enum StateKeys {
     static let auditTree = StateKey<MerkleTree>(json: "audit tree")
     static let auditPrunedThrough = StateKey<Int64>(json: "audit pruned through")
 
+    static let backups = StateKey<BackupState>(rebuildableJSON: "backups")
+    /// The time, in Unix milliseconds, at which the store was last restored from a backup.
+    static let restoredAt = StateKey<Int64>(rebuildableJSON: "restored at")
+
+    /// No host has this name, and the key is pruned with the run.
+    static func historyLoss(ofRun run: String) -> StateKey<HistoryLoss> {
+        StateKey(json: self.shortened(StoreSetting.prefix(ofRun: run) + "(history loss)", prefix: "history loss"))
+    }
+
     /// The reason that a trigger started a run; no host has this name, and the key is pruned with the run.
     static func cause(ofRun run: String) -> StateKey<String> {
         StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(cause)", prefix: "cause"))

@@ -62,7 +62,7 @@ package struct StoredIncarnations: IncarnationMemory {
 
     /// Returns the store's unique name on hosts, which is created once and copied with the store.
     ///
-    /// A store that is restored from a backup keeps the name, so the terms of its later self fence it off.
+    /// A store that is restored from a backup keeps the name, so it finds the receipts of its lost history.
     package static func family(of store: any Store) async throws -> String {
         if let known = try await store.value(for: StateKeys.receiptFamily) {
             return known

@@ -1,0 +1,73 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Backups
+import Logging
+import Monitoring
+import RunVocabulary
+import SelfhealEngine
+import Synchronization
+
+/// Runs the backup schedule, and reports its results.
+extension Daemon {
+    /// The time between checks of the schedule, which a reload may change.
+    private static let backupPause = Duration.seconds(5)
+    private static let backupProblem = "backup"
+
+    func createScheduledBackups() async {
+        guard let inputs = self.dependencies.source?.backups else {
+            return
+        }
+        var schedule = BackupSchedule(engine: self.engine, environment: inputs.environment, files: inputs.files)
+        while !Task.isCancelled {
+            do {
+                let events = try await schedule.advance(to: self.now)
+                self.metrics.backups.state.withLock { [state = schedule.state] in $0 = state }
+                for event in events {
+                    await self.report(backup: event)
+                }
+            } catch  where !Task.isCancelled {
+                self.log(.error, "store", "cannot store the backup schedule: \(EngineError(describing: error))")
+            } catch {
+                return
+            }
+            try? await Task.sleep(for: Self.backupPause, clock: .continuous)
+        }
+    }
+
+    private func report(backup event: BackupSchedule.Event) async {
+        switch event {
+        case .created(let path, let size):
+            let fields = [JSONMember("path", .string(path)), JSONMember("bytes", .int(Int64(size)))]
+            self.log(.info, "backup_created", "created the backup \(path)", fields)
+        case .pruned(let count):
+            self.log(.info, "backup_pruned", "deleted \(count.counted("backup")) according to 'retention_days'")
+        case .failed(let reason, let isFirst):
+            self.log(.error, "backup_failed", "the scheduled backup failed: \(reason)")
+            if isFirst {
+                let text =
+                    "The scheduled backup failed: \(reason). It is tried \(BackupSchedule.attempts - 1) more times, "
+                    + "every \(BackupSchedule.retryPause). To try it now: selfheal backup create"
+                await self.notify(
+                    MonitorNotice(severity: .warning, runbook: nil, message: text, incident: Self.backupProblem)
+                )
+            }
+        case .recovered: await self.resolve(Self.backupProblem, "The scheduled backup has succeeded.")
+        }
+    }
+}
+
+extension Daemon {
+    /// The inputs of scheduled backups besides the configuration.
+    package struct BackupInputs: Sendable {
+        /// The variables that may hold credentials for S3.
+        let environment: [String: String]
+        /// Returns the paths of the configuration and the runbooks.
+        let files: @Sendable () -> [String]
+
+        package init(environment: [String: String], files: @escaping @Sendable () -> [String]) {
+            self.environment = environment
+            self.files = files
+        }
+    }
+}
