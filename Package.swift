@@ -192,6 +192,13 @@ let package = Package(
             ["ControlAPI", "CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "SystemIO", "WebSocketClient"]
         ),
         module(
+            "Runtime/Leadership",
+            [
+                "ControlAPI", "CurlTransfer", "HTTPRequests", "HostCommands", "PostgresStorage", "RunPlan",
+                "RunStorage", "RunVocabulary", "SecretSources", "SelfhealConfiguration",
+            ]
+        ),
+        module(
             "Runtime/Peers",
             [
                 "CLinux", "ControlAPI", "ControlSocket", "Crypto", "CurlTransfer", "HTTPService", "LiveProbes",
@@ -208,8 +215,8 @@ let package = Package(
             "Runtime/SelfhealEngine",
             [
                 "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
-                "HTTPRequests", "HostCommands", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox",
-                "PostgresStorage", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
+                "HTTPRequests", "HostCommands", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient",
+                "Outbox", "PostgresStorage", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
                 "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML",
                 "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]
@@ -217,10 +224,10 @@ let package = Package(
         module(
             "Runtime/SelfhealDaemon",
             [
-                "Console", "ControlAPI", "ControlSocket", "Doctor", "HTTPService", "Logging", "Monitoring",
-                "Notifications", "Outbox", "Peers", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage",
-                "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO",
-                "WebAPI",
+                "Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "HTTPService", "Leadership", "Logging",
+                "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RunCore", "RunPlan", "RunPorts",
+                "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
+                "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -287,12 +294,12 @@ let package = Package(
             [
                 "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
                 "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "HostCommands",
-                "InventoryImport", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Logging",
-                "Monitoring", "Notifications", "Outbox", "Probes", "ProjectFiles", "RunCore", "RunPlan", "RunPorts",
-                "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
-                "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML",
-                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI",
-                "Subprocess", "SystemIO", "WebAPI",
+                "InventoryImport", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "Leadership",
+                "LiveProbes", "Logging", "Monitoring", "Notifications", "Outbox", "Probes", "ProjectFiles", "RunCore",
+                "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
+                "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
+                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
+                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -440,8 +447,8 @@ let package = Package(
         tests(
             "StoreTests",
             [
-                "Outbox", "PostgresClient", "PostgresStorage", "RunStorage", "RunVocabulary", "SQLiteStorage",
-                "TestSupport", "selfheal",
+                "ControlAPI", "Leadership", "Outbox", "PostgresClient", "PostgresStorage", "RunStorage",
+                "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "TestSupport", "selfheal",
             ]
         ),
         tests(

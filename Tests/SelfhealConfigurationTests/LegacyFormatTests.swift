@@ -228,8 +228,8 @@ private struct Example {
         "plugins": (false, [583]),
         "network security": (true, []),
         "dashboards": (true, [500]),
-        "disaster recovery": (false, [583]),
-        "high availability": (false, [583]),
+        "disaster recovery": (false, [500, 584]),
+        "high availability": (false, [584]),
         "questionnaire": (false, [569]),
         "Compose file": (false, [569]),
         "playbook": (false, [569]),
@@ -326,7 +326,7 @@ private struct Example {
     }
 
     @Test(arguments: [
-        (583, "❶high_availability❶: { enabled: true }"),
+        (583, "❶plugins❶: { enabled: true }"),
         (583, "recovery: { conservative_recovery: { sequential_recovery: ❶false❶ } }"),
         (583, "recovery: { zookeeper: { quorum_loss_detection: false, ❶emergency_procedures❶: [backup_zk_data] } }"),
         (

@@ -67,6 +67,12 @@ package struct SelfhealConfiguration: Hashable, Settings {
 
     package init() {}
 
+    /// Whether a running daemon can change from another configuration to this one, as far as the store is concerned.
+    package func hasStore(of other: SelfhealConfiguration) -> Bool {
+        self.storeDirectory == other.storeDirectory && self.storeGroup == other.storeGroup
+            && self.storePostgres == other.storePostgres && self.highAvailability == other.highAvailability
+    }
+
     /// Loads a configuration from a document parsed with ``YAMLFeatures/configuration``, together with its other
     /// layers.
     ///

@@ -26,13 +26,18 @@ package struct BackupCreation: Sendable {
     /// Writes the backup, which appears under its name only once it is complete and durable.
     package func write(to location: BackupLocation) async throws -> StoredBackup {
         let directory = self.configuration.storeDirectory
-        guard Directory.status(of: directory) != nil else {
+        let hasDirectory = Directory.status(of: directory) != nil
+        guard hasDirectory || self.configuration.storePostgres != nil else {
             throw BackupError(.invalid, "there is no store in \(directory); an engine creates it when it starts")
         }
-        let work = try WorkDirectory(in: directory)
+        let work = try WorkDirectory(in: hasDirectory ? directory : WorkDirectory.temporary)
         defer { work.remove() }
         let now = SystemWallClock().now
-        try await onOwnThread { try StoreFile.copy(from: directory, into: work.path) }
+        if self.configuration.storePostgres == nil {
+            try await onOwnThread { try StoreFile.copy(from: directory, into: work.path) }
+        } else {
+            try await StoreAccess.snapshot(self.configuration, into: work.path)
+        }
         let database = "\(work.path)/\(StoreFile.name)"
         switch location.kind {
         case .bucket(let bucket):

@@ -3,7 +3,7 @@
 
 import CLinux
 import Glibc
-import RunVocabulary
+package import RunVocabulary
 package import SelfhealConfiguration
 
 /// A directory, or a prefix in an S3 bucket, that holds backups.

@@ -7,6 +7,7 @@ import RunReports
 import RunStorage
 import RunVocabulary
 import SQLiteStorage
+package import SelfhealConfiguration
 import SelfhealEngine
 import SystemIO
 
@@ -30,9 +31,13 @@ package struct Restoration: Sendable {
     private let store: String
     private let auditKeyDirectory: String?
     private let filesDirectory: String?
+    private let shared: SelfhealConfiguration?
 
     /// Without `auditKeyDirectory` the audit keys go into the store, and without `files` no other file is written.
-    package init(store: String, auditKeyDirectory: String? = nil, files: String? = nil) {
+    ///
+    /// If `configuration` names a PostgreSQL database, the backup goes there, and that database must be empty.
+    package init(store: String, auditKeyDirectory: String? = nil, files: String? = nil, configuration: SelfhealConfiguration? = nil) {
+        self.shared = configuration?.storePostgres == nil ? nil : configuration
         self.store = store
         self.auditKeyDirectory = auditKeyDirectory
         self.filesDirectory = files
@@ -65,12 +70,18 @@ package struct Restoration: Sendable {
             let now = SystemWallClock().now.milliseconds
             let old = "\(self.store)/before-restore-\(now)"
             let notes = try self.restoreAuditKeys(of: archive, suffix: "from-backup-\(now)")
+            var keptOld = false
+            if let shared = self.shared {
+                try await StoreAccess.load(work.path, into: shared)
+            } else {
+                keptOld = try replacement.install(from: work.path, keepingOldIn: old)
+            }
             return Result(
                 manifest: archive.manifest,
                 term: store.term,
                 unfinishedRuns: runs.map(\.id),
                 droppedAlerts: alerts,
-                oldStore: try replacement.install(from: work.path, keepingOldIn: old) ? old : nil,
+                oldStore: keptOld ? old : nil,
                 notes: notes
             )
         }

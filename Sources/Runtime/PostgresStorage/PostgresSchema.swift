@@ -12,6 +12,9 @@ package enum PostgresSchema {
     static let changedState = "SH002"
     static let migratedState = "SH003"
 
+    /// The expression for the number that PostgreSQL raises at each promotion.
+    package static let timeline = "('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::bigint"
+
     /// The key of the advisory lock that serializes migrations: the letters `SHRB`.
     private static let lockKey = 0x5348_5242
     /// The time limit of the first query, which decides how long a command waits for a silent server.
@@ -103,23 +106,28 @@ package enum PostgresSchema {
             "only" boolean PRIMARY KEY DEFAULT true CHECK ("only"),
             holder text,
             token text,
-            expires_at timestamptz,
+            place text,
+            revision bigint NOT NULL DEFAULT 0,
+            duration_ms bigint,
+            renewed_at timestamptz,
             timeline bigint,
-            is_synchronous boolean,
-            step_down boolean,
+            is_synchronous boolean NOT NULL DEFAULT false,
+            step_down boolean NOT NULL DEFAULT false,
+            lost_commits boolean NOT NULL DEFAULT false,
+            is_takeover boolean NOT NULL DEFAULT false,
             confirmed text,
-            peer_key text,
-            unrecovered_loss text
+            peer_key text
         );
         INSERT INTO selfheal_lease DEFAULT VALUES;
 
         CREATE TABLE selfheal_instances (
             id text PRIMARY KEY,
-            token text,
+            place text,
             url text,
             version text,
             weight int,
             is_standby boolean,
+            duration_ms bigint,
             seen_at timestamptz
         );
 

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
 package import RunStorage
 import Synchronization
 
@@ -62,7 +61,7 @@ package final class PostgresStore: QueuedStore {
         let queue = WriteQueue()
         let (jobs, continuation) = AsyncStream<Job>.makeStream()
         let task = Task {
-            var writer = PostgresWriter(database, queue, term: Self.isFenced ? term : nil, beforeCommit: beforeCommit)
+            var writer = PostgresWriter(database, queue, term: term, beforeCommit: beforeCommit)
             for await job in jobs {
                 switch job {
                 case .drain: await writer.drain()
@@ -75,15 +74,6 @@ package final class PostgresStore: QueuedStore {
 
     deinit {
         self.writer?.jobs.finish()
-    }
-
-    /// The crash harness turns fencing off in a debug build, to show that it then finds a double command.
-    private static var isFenced: Bool {
-        #if DEBUG
-        getenv("SELFHEAL_TEST_NO_FENCING").map { String(cString: $0) } != "1"
-        #else
-        true
-        #endif
     }
 
     package var fault: StoreError? {

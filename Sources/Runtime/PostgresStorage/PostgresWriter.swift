@@ -9,14 +9,14 @@ struct PostgresWriter {
     private let database: PostgresDatabase
     private let queue: WriteQueue
     /// The term that every transaction requires.
-    private let term: UInt64?
+    private let term: UInt64
     private let beforeCommit: (@Sendable () throws -> Void)?
     /// A cache of the chain ends.
     ///
     /// It is valid because this is the only writer of its term, and every append also checks it against the store.
     private var tails: [String: ChainTail] = [:]
 
-    init(_ database: PostgresDatabase, _ queue: WriteQueue, term: UInt64?, beforeCommit: (@Sendable () throws -> Void)?)
+    init(_ database: PostgresDatabase, _ queue: WriteQueue, term: UInt64, beforeCommit: (@Sendable () throws -> Void)?)
     {
         self.database = database
         self.queue = queue
@@ -76,7 +76,7 @@ struct PostgresWriter {
         try self.beforeCommit?()
         let results = try await self.database.query(
             "SELECT * FROM selfheal_write($1, $2)",
-            [self.term.map { "\(Int64(bitPattern: $0))" }, argument.text]
+            ["\(Int64(bitPattern: self.term))", argument.text]
         )
         for result in results {
             guard let index = result.number("item").map(Int.init), writes.indices.contains(index) else {

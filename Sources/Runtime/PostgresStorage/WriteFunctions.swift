@@ -167,8 +167,12 @@ enum WriteFunctions {
         DECLARE w jsonb; stored bigint;
         BEGIN
             SELECT term INTO stored FROM selfheal_store WHERE "only" FOR SHARE;
-            IF p_term IS NOT NULL AND p_term IS DISTINCT FROM stored THEN
+            IF p_term IS DISTINCT FROM stored THEN
                 RAISE 'another engine has taken it over: its term is %, and this engine has term %', stored, p_term
+                USING ERRCODE = '\(PostgresSchema.fencedState)';
+            END IF;
+            IF (SELECT timeline FROM selfheal_lease WHERE "only") <> \(PostgresSchema.timeline) THEN
+                RAISE 'the database was promoted after this engine took its lease'
                 USING ERRCODE = '\(PostgresSchema.fencedState)';
             END IF;
             FOR i IN 0 .. jsonb_array_length(writes) - 1 LOOP

@@ -3,6 +3,7 @@
 
 import AuditLog
 import HostCommands
+import Leadership
 import Monitoring
 package import RunPlan
 package import RunPorts
@@ -61,7 +62,7 @@ extension Engine {
                 isFresh: true,
                 refusal: refusal,
                 log: StoreLog(store: self.store, audit: self.auditTrail, founding: founding),
-                memory: StoredIncarnations(store: self.store, run: binding.run, first: pin),
+                memory: StoredIncarnations(store: self.store, run: binding.run, first: pin, isShared: self.lease != nil),
                 observer: observer
             )
         }

@@ -6,6 +6,7 @@ import ControlSocket
 import CurlTransfer
 import HTTPRequests
 import HostCommands
+package import Leadership
 import LiveProbes
 import Monitoring
 import OIDCClient
@@ -43,6 +44,8 @@ package final class Engine: Sendable {
 
     private let settings: Mutex<SelfhealConfiguration>
     let store: any Store
+    /// The lease of a shared store, which is checked before anything is sent.
+    let lease: Lease?
     private let prober: SocketProber
     private let client: SSHClient
     private let transfer: CurlTransfer
@@ -61,7 +64,7 @@ package final class Engine: Sendable {
     let verifier = BackgroundVerifier()
     let simulator = BackgroundSimulator()
     /// The recent and in-progress changes of all runs.
-    private let ledger = SharedLedger()
+    let ledger = SharedLedger()
     private let encodingCache = EncodingCache()
     private let server: Mutex<ControlServer?> = Mutex(nil)
     private let state = Mutex(State())
@@ -88,9 +91,10 @@ package final class Engine: Sendable {
     ///   invalid.
     package static func open(
         _ configuration: SelfhealConfiguration,
-        store: (any Store)? = nil
+        store: (any Store)? = nil,
+        lease: Lease? = nil
     ) throws(EngineError) -> Engine {
-        let engine = try Engine(configuration, store: store)
+        let engine = try Engine(configuration, store: store, lease: lease)
         do {
             let server = try ControlServer.start(
                 path: "\(configuration.storeDirectory)/\(self.socketName)",
@@ -114,7 +118,8 @@ package final class Engine: Sendable {
         return engine
     }
 
-    private init(_ configuration: SelfhealConfiguration, store: (any Store)?) throws(EngineError) {
+    private init(_ configuration: SelfhealConfiguration, store: (any Store)?, lease: Lease?) throws(EngineError) {
+        self.lease = lease
         do {
             self.store = try store ?? StoreAccess.openSQLite(configuration, for: .writing)
             self.auditTrail = try AuditTrail(store: self.store, configuration: configuration)
@@ -135,7 +140,7 @@ package final class Engine: Sendable {
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
         self.settings = Mutex(configuration)
-        let channels = try configuration.outboxChannels(over: self.transfer)
+        let channels = try configuration.outboxChannels(over: self.transfer).checking(lease)
         self.outbox = OutboxDispatcher(store: self.store, clock: SystemWallClock(), channels: channels)
     }
 
@@ -153,13 +158,10 @@ package final class Engine: Sendable {
     ///
     /// - Throws: ``EngineError`` if a channel is invalid or the store has changed. Nothing is changed in that case.
     package func reconfigure(_ configuration: SelfhealConfiguration) throws(EngineError) {
-        guard configuration.storeDirectory == self.configuration.storeDirectory,
-            configuration.storePostgres == self.configuration.storePostgres,
-            configuration.storeGroup == self.configuration.storeGroup
-        else {
-            throw EngineError("changing 'store:' needs a restart")
+        guard configuration.hasStore(of: self.configuration) else {
+            throw EngineError("changing 'store:' or 'high_availability:' needs a restart")
         }
-        let channels = try configuration.outboxChannels(over: self.transfer)
+        let channels = try configuration.outboxChannels(over: self.transfer).checking(self.lease)
         do {
             try DescriptorLimit.raise(forNodes: configuration.spanningInventory.nodes.count)
             self.auditTrail.policy = try AuditTrail.Policy(configuration)
@@ -189,7 +191,7 @@ package final class Engine: Sendable {
         self.probeRunner
     }
 
-    private var probeRunner: LiveProbeRunner {
+    var probeRunner: LiveProbeRunner {
         LiveProbeRunner(
             prober: self.prober,
             client: self.client,
@@ -357,7 +359,7 @@ package final class Engine: Sendable {
             isFresh: isFresh,
             refusal: refusal,
             log: StoreLog(store: self.store, audit: self.auditTrail),
-            memory: StoredIncarnations(store: self.store, run: run),
+            memory: StoredIncarnations(store: self.store, run: run, isShared: self.lease != nil),
             observer: observer
         )
     }
@@ -382,6 +384,7 @@ package final class Engine: Sendable {
             memory: memory,
             // A slow connection can delay a command until after a freeze.
             objection: { act in
+                self.lease?.enforce()
                 let homes = clusters.homes(changedBy: act, in: binding.inventory)
                 return act.effectClass.isMutating ? self.freezes.known.freeze(of: homes)?.refusal : nil
             }
@@ -433,40 +436,6 @@ package final class Engine: Sendable {
         try await self.locks.releaseLocks(binding.clusterLocks, of: run)
         await commands.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
         return outcome
-    }
-
-    /// The guard rails that each action of a run passes.
-    private func guardRails(
-        for binding: RunBinding,
-        _ clusters: RunClusters,
-        after history: [RunEvent]
-    ) async throws -> AdmissionGuard {
-        let watch = self.configuration.watch
-        let changes = binding.changes(in: history)
-        var admission = Admission(
-            binding,
-            isUnattended: binding.isUnattended,
-            panicThreshold: watch.panicThreshold,
-            after: changes.map(\.act)
-        )
-        admission.nodesElsewhere = Set(self.configuration.nodes(outside: binding.inventory).map(\.name))
-        try await self.completeLedger(for: admission.limits(watch.touch))
-        self.ledger.add(changes.lastChanges(in: binding.inventory))
-        return AdmissionGuard(
-            admission,
-            ledger: self.ledger,
-            probes: AdmissionProbes(self.probeRunner, in: binding.inventory, timeout: watch.timeout),
-            limits: { self.configuration.watch.touch },
-            freeze: { try await self.freeze(of: clusters.homes(changedBy: $0, in: binding.inventory)) },
-            connectivityProblem: self.monitor(clusters.scope)?.connectivityProblem
-        )
-    }
-
-    /// Reads the recent changes of earlier engines once, and only if a limit needs them.
-    func completeLedger(for limits: BlastRadiusLimits) async throws {
-        if let window = limits.together?.window, !self.ledger.isComplete {
-            self.ledger.add(try await self.store.lastChanges(within: window, before: self.clock.now), completing: true)
-        }
     }
 
     /// The runs that have not ended, oldest first.

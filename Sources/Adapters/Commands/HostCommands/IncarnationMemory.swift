@@ -16,10 +16,16 @@ package protocol IncarnationMemory: Sendable {
     func remember(_ incarnation: String, at place: String) async throws
     /// Whether the incarnation was read for this run just now, so that it need not be checked again.
     func wasJustRead(at place: String) -> Bool
+    /// Whether engines on several machines drive the run, each with its own local receipts.
+    var isShared: Bool { get }
 }
 
 extension IncarnationMemory {
     package func wasJustRead(at place: String) -> Bool {
+        false
+    }
+
+    package var isShared: Bool {
         false
     }
 }

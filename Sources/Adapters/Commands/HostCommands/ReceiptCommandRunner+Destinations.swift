@@ -2,9 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandReceipts
+import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
+import Synchronization
 
 /// The hosts on which commands run and receipts are kept.
 extension ReceiptCommandRunner {
@@ -20,6 +22,29 @@ extension ReceiptCommandRunner {
         let message: String
         /// The host's refusal, if that is the cause.
         var refusal: ReceiptRefusal?
+    }
+
+    func receiptID(of act: Action) throws(ReceiptError) -> ReceiptID {
+        try ReceiptID(Fencing.isEnabled ? act.effect.text : "\(act.effect.text).t\(self.term.number)")
+    }
+
+    func place(of node: Node?) throws(PlaceError) -> Place {
+        guard let node, node.ssh?.needsNoSecret ?? false else {
+            return try self.makePlace(of: node)
+        }
+        if let known = self.state.withLock({ $0.placesOfNodes[node.name] }), known.node == node {
+            return known.place
+        }
+        let place = try self.makePlace(of: node)
+        self.state.withLock { $0.placesOfNodes[node.name] = (node, place) }
+        return place
+    }
+
+    private func makePlace(of node: Node?) throws(PlaceError) -> Place {
+        guard let node else {
+            return try Place(onThisMachine: self.localDirectory, self.term, self.supervisor)
+        }
+        return try Place(of: node, family: self.family, through: self.client)
     }
 }
 

@@ -21,6 +21,8 @@ package struct ReceiptListing: Sendable {
 extension ReceiptCommandRunner {
     /// The name under which a run records the receipt store of the engine's machine.
     package static let localPlace = Place.thisMachine
+    /// Identifies this boot of this machine.
+    package static let bootID = ThisMachine.boot
     /// The age from which a missing receipt no longer proves that a command never ran.
     package static let proofLifetime = Milliseconds(ReceiptWrapper.proofLifetime)
 

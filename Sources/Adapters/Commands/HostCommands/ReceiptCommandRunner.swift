@@ -39,11 +39,11 @@ package final class ReceiptCommandRunner: CommandRunner {
         var placesOfNodes: [NodeName: (node: Node, place: Place)] = [:]
     }
 
-    private let client: SSHClient
+    let client: SSHClient
     let term: Term
-    private let family: String
-    private let localDirectory: String
-    private let supervisor: LocalSupervisor
+    let family: String
+    let localDirectory: String
+    let supervisor: LocalSupervisor
     let memory: any IncarnationMemory
     let timeLimit: RetrySettings
     let now: @Sendable () -> Instant
@@ -212,6 +212,9 @@ package final class ReceiptCommandRunner: CommandRunner {
                 if wasStopped, let stopped = await self.stopGuarded(act, on: node) {
                     return stopped
                 }
+                if node == nil, self.memory.isShared {
+                    return try await self.followShared(act, at: place)
+                }
                 return await self.follow(act, at: place)
             } catch {
                 let reason = (error as? PlaceError)?.message ?? "\(error)"
@@ -277,7 +280,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             let place = try self.place(of: node)
             let pin = try await self.pin(at: place)
             let wrapper = try self.wrapper(at: place, incarnation: pin?.incarnation)
-            let id = try ReceiptID(act.effect.text)
+            let id = try self.receiptID(of: act)
             let script = wrapper.stop(
                 id,
                 begunAgo: self.age(of: act),
@@ -326,7 +329,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     ///
     /// The query seals the receipt, which makes a "never" final. A start may still be in flight, from a crashed engine
     /// or over our own lost connection.
-    private func follow(_ act: Action, at place: Place) async -> CommandReport {
+    func follow(_ act: Action, at place: Place) async -> CommandReport {
         let clock = ContinuousClock()
         var pause = Backoff(longest: .seconds(4))
         var isRunning = false
@@ -370,7 +373,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         do {
             let pin = try await self.pin(at: place)
             let wrapper = try self.wrapper(at: place, incarnation: pin?.incarnation)
-            let id = try ReceiptID(act.effect.text)
+            let id = try self.receiptID(of: act)
             let timeLimit = min(until, .seconds(30))
             let share = Self.share(of: act)
             let script =
@@ -438,7 +441,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     func wrapper(at place: Place, incarnation: StoreIncarnation?) throws(ReceiptError) -> ReceiptWrapper {
         try ReceiptWrapper(
             store: place.store,
-            term: self.term.number,
+            term: Fencing.isEnabled ? self.term.number : 1,
             nonce: Nonce.fresh(),
             incarnation: incarnation
         )
@@ -447,7 +450,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     private func command(for act: Action) throws(ReceiptError) -> ReceiptCommand {
         let (words, environment) = Self.parts(of: act)
         return ReceiptCommand(
-            id: try ReceiptID(act.effect.text),
+            id: try self.receiptID(of: act),
             words: words,
             environment: environment,
             workingDirectory: act.setting.directory,
@@ -462,26 +465,5 @@ package final class ReceiptCommandRunner: CommandRunner {
     /// Returns the number of bytes kept from each end of a stream, leaving room for the gap marker.
     static func share(of act: Action) -> Int {
         max(act.outputLimit - CommandReport.gap.utf8.count, 0) / 2
-    }
-
-    // MARK: Receipt locations
-
-    func place(of node: Node?) throws(PlaceError) -> Place {
-        guard let node, node.ssh?.needsNoSecret ?? false else {
-            return try self.makePlace(of: node)
-        }
-        if let known = self.state.withLock({ $0.placesOfNodes[node.name] }), known.node == node {
-            return known.place
-        }
-        let place = try self.makePlace(of: node)
-        self.state.withLock { $0.placesOfNodes[node.name] = (node, place) }
-        return place
-    }
-
-    private func makePlace(of node: Node?) throws(PlaceError) -> Place {
-        guard let node else {
-            return try Place(onThisMachine: self.localDirectory, self.term, self.supervisor)
-        }
-        return try Place(of: node, family: self.family, through: self.client)
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandReceipts
+import RunCore
 package import RunVocabulary
 import Synchronization
 
@@ -61,6 +62,10 @@ extension ReceiptCommandRunner {
         var pinned = try await self.pin(at: place)
         let isKnown = self.memory.wasJustRead(at: place.name)
         let found = isKnown ? pinned?.incarnation : try await self.findIncarnation(at: place)
+        if pinned?.incarnation != found, place.receipts != nil, self.memory.isShared {
+            // The run has moved here. This is safe because a shared run never trusts a missing local receipt.
+            pinned = nil
+        }
         if let pinned, pinned.incarnation != found {
             throw PlaceError(
                 message: """
@@ -79,6 +84,16 @@ extension ReceiptCommandRunner {
             state.places[place.name] = place
         }
         return found
+    }
+
+    /// Finds the result of a local command that any instance of a shared store may have started.
+    func followShared(_ act: Action, at place: Place) async throws -> CommandReport {
+        let reason = "its receipt is not on this machine, and the previous leader may have started it"
+        guard try await self.pin(at: place)?.incarnation == place.receipts?.store.incarnation else {
+            return CommandReport(.inDoubt(reason: reason))
+        }
+        let report = await self.follow(act, at: place)
+        return if case .notSent = report.ending { CommandReport(.inDoubt(reason: reason)) } else { report }
     }
 
     /// Reads the incarnation from the place, creating its store if needed.

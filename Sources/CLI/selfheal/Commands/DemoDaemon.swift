@@ -30,7 +30,8 @@ final class DemoDaemon: Sendable {
         _ runbook: Daemon.Runbook
     ) async throws -> DemoDaemon {
         do throws(EngineError) {
-            return DemoDaemon(try await Engine.openConfigured(configuration.withConsole), runbook)
+            let engine = try await Engine.openConfigured(configuration.withConsole, exit: LiveSession.exitWithoutLease)
+            return DemoDaemon(engine, runbook)
         } catch {
             Terminal.printMessage(error.message)
             throw ExitCode.weFailed

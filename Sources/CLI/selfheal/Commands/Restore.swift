@@ -12,7 +12,8 @@ struct Restore: AsyncParsableCommand {
         commandName: "restore",
         abstract: "Replace the store with the one in a backup.",
         discussion: """
-            Stop the daemon first, and run this as the store's owner. The old database is kept. The restored store is \
+            Stop the daemon first, and run this as the store's owner. An old SQLite database is kept, and a \
+            PostgreSQL database must be empty. The restored store is \
             frozen, and its unfinished runs take the results of the commands that ran since from the hosts' receipts.
             """
     )
@@ -46,9 +47,10 @@ struct Restore: AsyncParsableCommand {
         let keyDirectory = configuration.map { $0.audit.keyDirectory ?? store }
         try await BackupCommand.reporting {
             let (location, name) = try BackupLocation.find(self.file, settings: settings, environment: Environment.all)
-            let result = try await Restoration(store: store, auditKeyDirectory: keyDirectory, files: self.files)
+            let result = try await Restoration(store: store, auditKeyDirectory: keyDirectory, files: self.files, configuration: self.store == nil ? configuration : nil)
                 .restore(name, from: location, keys: self.key.keys(settings))
-            Terminal.output(self.summary(result, store: store).joined(separator: "\n"))
+            let isShared = self.store == nil && configuration?.storePostgres != nil
+            Terminal.output(self.summary(result, store: isShared ? "PostgreSQL" : store).joined(separator: "\n"))
             for note in result.notes {
                 Terminal.printMessage("warning: \(note)")
             }

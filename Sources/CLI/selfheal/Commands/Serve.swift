@@ -5,11 +5,13 @@ import ArgumentParser
 import ControlAPI
 import Dispatch
 import Glibc
+import Leadership
 import Logging
 import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
+import RunStorage
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
@@ -47,22 +49,29 @@ struct Serve: AsyncParsableCommand {
     func run() async throws {
         let files = ServiceFiles(configuration: self.configuration, runbooks: self.files)
         let firstState = files.firstState()
-        let configuration = try files.loadConfiguration()
-        let runbooks = try files.runbooks(of: configuration)
-        try self.prepareLog(configuration)
+        let first = try files.loadConfiguration()
+        var loaded = LoadedFiles(state: firstState, configuration: first, runbooks: try files.runbooks(of: first))
+        try self.prepareLog(first)
         let target = LogTarget()
-        target.adopt(self.logging(configuration))
+        target.adopt(self.logging(first))
         let log = LogBuffer { target.write($0) }
+        let manager = SystemdNotifier(environment: Environment.all, process: getpid())
+        let hangUp = Self.onSignal(SIGHUP) { files.requestReload() }
+        let followerLogger = Logger(clock: SystemWallClock()) { log.add($0) }
         let engine: Engine
         do {
-            try await StoreAccess.requireSharedAuditKeys(configuration)
-            engine = try await Engine.openConfigured(configuration)
+            engine =
+                first.storePostgres == nil
+                ? try Engine.open(first)
+                : try await self.waitForElection(&loaded, from: files, logger: followerLogger, log: log, manager: manager)
         } catch {
+            log.flush(within: .seconds(1))
             Terminal.printMessage(EngineError(describing: error).message)
             throw ExitCode.weFailed
         }
-        let manager = SystemdNotifier(environment: Environment.all, process: getpid())
-        let signals = self.endOnSignals(manager, log, engine) + [self.rereadOnSignal(files)]
+        let (configuration, runbooks) = (loaded.configuration, loaded.runbooks)
+        target.adopt(self.logging(configuration))
+        let signals = self.endOnSignals(manager, log, engine) + [hangUp]
         defer { withExtendedLifetime(signals) {} }
         engine.attachLog { request in
             log.entries(last: request.logLines, following: request.isFollowing)?.mapped { $0.json }
@@ -76,7 +85,7 @@ struct Serve: AsyncParsableCommand {
                 nextRun: { RunNaming.fresh() },
                 manager: manager,
                 source: Daemon.Source(
-                    loaded: firstState,
+                    loaded: loaded.state,
                     state: { files.state },
                     load: {
                         let loaded = try files.load()
@@ -87,17 +96,23 @@ struct Serve: AsyncParsableCommand {
                     backups: files.backupInputs
                 ),
                 giveUp: { reason in
+                    if engine.hasLostSharedStore {
+                        Self.restartAsFollower(because: reason, logger: followerLogger, log: log)
+                    }
                     Terminal.printMessage(
                         "\(reason); the daemon is exiting, and the next 'selfheal serve' resumes its runs"
                     )
                     log.flush(within: .seconds(1))
                     _exit(ExitCode.weFailed.rawValue)
-                }
+                },
+                instances: engine.instances
             )
         )
         self.logMonitoredRunbooks(configuration, runbooks)
         do {
             try await daemon.run()
+        } catch let error as StoreError where error.mayPass && engine.instances != nil {
+            Self.restartAsFollower(because: error.message, logger: followerLogger, log: log)
         } catch {
             Terminal.printMessage(EngineError(describing: error).message)
             log.flush(within: .seconds(1))
@@ -142,14 +157,6 @@ struct Serve: AsyncParsableCommand {
         }
     }
 
-    private func rereadOnSignal(_ files: ServiceFiles) -> any DispatchSourceSignal {
-        signal(SIGHUP, SIG_IGN)
-        let source = DispatchSource.makeSignalSource(signal: SIGHUP)
-        source.setEventHandler { files.requestReload() }
-        source.resume()
-        return source
-    }
-
     /// The longest that a stop waits for the checkpoint.
     private static let checkpointSeconds = 5
 
@@ -164,9 +171,7 @@ struct Serve: AsyncParsableCommand {
         _ engine: Engine
     ) -> [any DispatchSourceSignal] {
         [SIGINT, SIGTERM].map { number in
-            signal(number, SIG_IGN)
-            let source = DispatchSource.makeSignalSource(signal: number)
-            source.setEventHandler {
+            Self.onSignal(number) {
                 manager.send("STOPPING=1")
                 Terminal.printMessage(
                     "the daemon is stopping; the next 'selfheal serve' or 'selfheal resume' continues "
@@ -181,13 +186,19 @@ struct Serve: AsyncParsableCommand {
                     log.flush(within: .seconds(1))
                     _exit(0)
                 }
-                engine.checkpoint(then: exit)
+                engine.checkpoint { failure in
+                    guard engine.instances != nil else {
+                        return exit(failure)
+                    }
+                    Task {
+                        await engine.releaseLease()
+                        exit(nil)
+                    }
+                }
                 DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(Self.checkpointSeconds)) {
-                    exit("it took more than \(Self.checkpointSeconds) seconds")
+                    exit(engine.instances == nil ? "it took more than \(Self.checkpointSeconds) seconds" : nil)
                 }
             }
-            source.resume()
-            return source
         }
     }
 }

@@ -23,10 +23,16 @@ struct LiveSession {
     /// The longest that the end of a run waits for notifications that have no result yet.
     private static let deliveryTimeout = Milliseconds.seconds(10)
 
+    /// Ends a command whose engine has lost the lease of a shared store.
+    @Sendable static func exitWithoutLease(_ reason: String) {
+        Terminal.printMessage("\(reason); a daemon or 'selfheal resume' continues the unfinished runs")
+        _exit(ExitCode.weFailed.rawValue)
+    }
+
     static func open(_ configuration: SelfhealConfiguration, isQuiet: Bool) async throws -> LiveSession {
         do throws(EngineError) {
             return LiveSession(
-                engine: try await Engine.openConfigured(configuration),
+                engine: try await Engine.openConfigured(configuration, exit: Self.exitWithoutLease),
                 printer: ProgressPrinter(isQuiet: isQuiet)
             )
         } catch {

@@ -17,7 +17,7 @@ extension ConfigurationReader {
                 site.takeover = self.takeover(&failover, channels: channels)
                 if site.takeover.isEnabled, !site.highAvailability.nodes.contains(where: \.isStandby) {
                     let help = "add 'standby: true' to an instance under 'high_availability.cluster.nodes'"
-                    self.sink.report(.lacking("a standby instance", for: key, help: help))
+                    self.sink.report(.failoverWithoutStandby(at: key.span, help: help))
                 }
             }
         }

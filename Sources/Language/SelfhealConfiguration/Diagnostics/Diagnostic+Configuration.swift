@@ -21,6 +21,10 @@ extension Diagnostic {
         self.warning(500, "\(user) ignores 'coordination_service'", at: span, help: help)
     }
 
+    static func failoverWithoutStandby(at span: SourceSpan, help: String) -> Self {
+        self.warning(500, "'failover' applies only to standby instances, and there is none", at: span, help: help)
+    }
+
     static func notKept(_ words: String, at span: SourceSpan, help: String) -> Self {
         self.error(583, "'\(words)' is not supported, and is unsafe to ignore", at: span, help: help)
     }

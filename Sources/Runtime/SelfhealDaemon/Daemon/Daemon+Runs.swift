@@ -16,7 +16,8 @@ extension Daemon {
     func start(_ launch: Launch) async {
         let name = launch.plan.runbook
         let subject = launch.subject
-        let run = self.dependencies.nextRun()
+        // If the store cannot be read, the run cannot be created either.
+        let run = (try? await self.engine.derivedRunID(for: launch.alert, in: self.scope)) ?? self.dependencies.nextRun()
         let configuration = self.configuration
         let binding = RunBinding(
             run: run,

@@ -21,6 +21,11 @@ extension Daemon {
             return false
         }
         self.daemonHealth.update { $0.failure = reason }
+        guard !self.engine.hasLostSharedStore else {
+            // The daemon restarts as a follower, which pages if the outage lasts.
+            self.dependencies.giveUp(reason)
+            return true
+        }
         let text = "The daemon is exiting, because it cannot write to the store: \(reason)"
         self.log(.error, "store", text)
         await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text))

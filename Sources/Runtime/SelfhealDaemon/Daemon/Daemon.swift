@@ -232,6 +232,7 @@ package struct Daemon: Sendable {
             work.addTask { await whole.pruneAuditLog() }
             work.addTask { await whole.createScheduledBackups() }
             work.addTask { await whole.takeSlackVotes() }
+            work.addTask { await self.resumeAfterTakeover() }
             work.addTask { await self.dependencies.followers?.probes.run() }
             work.addTask { await self.engine.prepareLocalCommands() }
             if let listener {

@@ -53,7 +53,7 @@ extension Logger {
     }
 
     /// Logs a named event with fields that programs can read.
-    func log(_ level: Level, event: String, _ message: String, fields: [JSONMember]) {
+    package func log(_ level: Level, event: String, _ message: String, fields: [JSONMember]) {
         var metadata: Metadata = ["event": .string(event)]
         for field in fields {
             metadata[field.name] = .stringConvertible(JSONField(json: field.value))

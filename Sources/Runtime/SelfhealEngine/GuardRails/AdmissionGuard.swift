@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Leadership
 import Monitoring
 import RunCore
 import RunPlan
@@ -17,6 +18,7 @@ final class AdmissionGuard: Sendable {
     private let limits: @Sendable () -> BlastRadiusLimits
     private let freeze: @Sendable (Action) async throws -> Freeze?
     private let connectivityProblem: (@Sendable () async -> String?)?
+    private let lease: Lease?
     private let clock: any WallClock
 
     init(
@@ -26,6 +28,7 @@ final class AdmissionGuard: Sendable {
         limits: @escaping @Sendable () -> BlastRadiusLimits = { BlastRadiusLimits() },
         freeze: @escaping @Sendable (Action) async throws -> Freeze? = { _ in nil },
         connectivityProblem: (@Sendable () async -> String?)? = nil,
+        lease: Lease? = nil,
         clock: any WallClock = SystemWallClock()
     ) {
         self.admission = Mutex(admission)
@@ -34,6 +37,7 @@ final class AdmissionGuard: Sendable {
         self.limits = limits
         self.freeze = freeze
         self.connectivityProblem = connectivityProblem
+        self.lease = lease
         self.clock = clock
     }
 
@@ -44,6 +48,7 @@ final class AdmissionGuard: Sendable {
         }
         var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
         let evidence = await self.evidence(for: act)
+        self.lease?.enforce()
         let report =
             if let reason = self.update({ $0.admit(&ticket, given: evidence, ledger: &$1) }) {
                 CommandReport(.notSent(reason: reason))

@@ -101,7 +101,7 @@ extension OutboxStore {
 }
 
 extension SelfhealConfiguration {
-    fileprivate func message(of notice: MonitorNotice, at moment: Instant) -> OutboxMessage {
+    func message(of notice: MonitorNotice, at moment: Instant) -> OutboxMessage {
         let name = "watch-\(ContentDigest(of: Array(notice.message.utf8)).description.suffix(16))"
         return OutboxMessage(
             id: "\(name)-\(moment.milliseconds)",

@@ -77,32 +77,38 @@ extension StoreAccess {
         _ configuration: SelfhealConfiguration,
         _ body: () async throws -> StoreMigration
     ) async throws -> StoreMigration {
-        do throws(StoreError) {
-            try await self.open(configuration, for: .reading).close()
-        } catch  where error.code == .migrated {
-            let lock = try EngineLock(directory: configuration.storeDirectory)
-            defer { lock.release() }
-            return try await body()
+        guard try await self.isMigrated(configuration) else {
+            return try await self.using(configuration, for: .writing) { _ in try await body() }
         }
-        return try await self.using(configuration, for: .writing) { _ in try await body() }
+        let lock = try EngineLock(directory: configuration.storeDirectory)
+        defer { lock.release() }
+        return try await body()
+    }
+
+    private static func isMigrated(_ configuration: SelfhealConfiguration) async throws(StoreError) -> Bool {
+        do {
+            try await self.open(configuration, for: .reading).close()
+            return false
+        } catch {
+            guard error.code == .migrated else {
+                throw error
+            }
+            return true
+        }
     }
 
     private static func move(_ source: some CopySource, to target: some CopyTarget) async throws(StoreError) {
         do {
             try await StoreCopy.move(from: source, to: target)
-        } catch  where error.code != .migrated {
+        } catch {
+            guard error.code != .migrated else {
+                throw error
+            }
             throw StoreError(error.code, "\(error.message); nothing was lost, and the same command can be repeated")
         }
     }
 
     private static func unfinished(_ configuration: SelfhealConfiguration) async throws -> [String] {
         try await self.using(configuration, for: .reading) { try await $0.runs(.unfinished).map(\.id) }
-    }
-
-    private static func database(of configuration: SelfhealConfiguration) throws(StoreError) -> PostgresDatabase {
-        guard let url = configuration.storePostgres else {
-            throw StoreError(.cannotOpen, "the configuration names no database; set 'store.postgres' to its URL")
-        }
-        return try PostgresDatabase(url: url)
     }
 }

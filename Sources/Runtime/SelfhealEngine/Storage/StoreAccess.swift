@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import PostgresStorage
+import ControlAPI
+package import Leadership
+package import PostgresStorage
 package import RunStorage
 import RunVocabulary
 package import SQLiteStorage
@@ -28,18 +30,59 @@ package enum StoreAccess {
         guard purpose == .writing else {
             return try await PostgresStore.open(database, term: nil, onClose: { await database.close() })
         }
-        let lock = try self.lockDirectory(configuration)
-        try await PostgresSchema.prepare(database)
-        try await SharedAuditKeys(configuration, database).require(signing: false)
-        let term = try await self.takeTerm(database)
-        return try await PostgresStore.open(
+        // Without an engine nothing is sent, so it is enough that the store refuses writes once the lease has ended.
+        return try await self.claim(database, of: configuration) { _ in }.store
+    }
+
+    /// Opens a shared store for writing; closing it releases the lease and the lock.
+    package static func open(
+        _ database: PostgresDatabase,
+        under lease: Lease,
+        holding lock: EngineLock
+    ) async throws(StoreError) -> any Store {
+        try await PostgresStore.open(
             database,
-            term: term,
+            term: lease.grant.term,
             onClose: {
+                await lease.release()
                 await database.close()
                 lock.release()
             }
         )
+    }
+
+    /// Takes the lease of a shared store for a command, and opens the store.
+    fileprivate static func claim(
+        _ database: PostgresDatabase,
+        of configuration: SelfhealConfiguration,
+        onEnd: @escaping @Sendable (Lease.End) -> Void
+    ) async throws(StoreError) -> (store: any Store, lease: Lease) {
+        let lock = try self.lockDirectory(configuration)
+        try await PostgresSchema.prepare(database)
+        try await SharedAuditKeys(configuration, database).require(signing: false)
+        let identity = InstanceIdentity(commandOf: configuration)
+        let lease = try await Election(configuration, as: identity, in: database, isDaemon: false).claim(onEnd: onEnd)
+        do {
+            return (try await self.open(database, under: lease, holding: lock), lease)
+        } catch {
+            await lease.release()
+            throw error
+        }
+    }
+
+    /// Returns the configured database, without connecting to it.
+    package static func database(of configuration: SelfhealConfiguration) throws(StoreError) -> PostgresDatabase {
+        guard let url = configuration.storePostgres else {
+            throw StoreError(.cannotOpen, "the configuration names no database; set 'store.postgres' to its URL")
+        }
+        return try PostgresDatabase(url: url)
+    }
+
+    /// Returns the operators' commands for the instances of an existing shared store.
+    package static func clusterControl(_ configuration: SelfhealConfiguration) async throws -> ClusterControl {
+        let database = try self.database(of: configuration)
+        try await PostgresStore.open(database, term: nil).close()
+        return ClusterControl(database)
     }
 
     /// Opens the store for the duration of `body`.
@@ -81,11 +124,7 @@ package enum StoreAccess {
 
     /// Returns the instance that holds the lease of a PostgreSQL store, if that can be determined.
     static func leader(_ configuration: SelfhealConfiguration) async -> String? {
-        guard let url = configuration.storePostgres else {
-            return nil
-        }
-        let sql = "SELECT holder FROM selfheal_lease WHERE expires_at > now()"
-        return try? await PostgresDatabase(url: url).query(sql).first?["holder"]
+        try? await ClusterControl(self.database(of: configuration)).status().leader?.id
     }
 
     static func openSQLite(_ configuration: SelfhealConfiguration, for purpose: Purpose) throws(StoreError) -> any Store
@@ -110,30 +149,30 @@ package enum StoreAccess {
                 + "'selfheal store migrate --to postgres', or move the file away"
         )
     }
-
-    private static func takeTerm(_ database: PostgresDatabase) async throws(StoreError) -> UInt64 {
-        let rows = try await database.query("UPDATE selfheal_store SET term = term + 1 RETURNING term")
-        guard let term = rows.first?["term"].flatMap({ UInt64($0) }) else {
-            throw StoreError(.foreignFile, "the term of the store \(database.name) is missing; restore a backup")
-        }
-        return term
-    }
 }
 
 extension Engine {
     /// Opens the configured store of either kind, and an engine on it.
-    package static func openConfigured(_ configuration: SelfhealConfiguration) async throws(EngineError) -> Engine {
-        let store: any Store
-        do {
-            store = try await StoreAccess.open(configuration, for: .writing)
-        } catch {
-            throw EngineError(describing: error)
+    ///
+    /// `exit` is called with the reason if the lease of a shared store ends, and must end the process.
+    package static func openConfigured(
+        _ configuration: SelfhealConfiguration,
+        exit: @escaping @Sendable (_ reason: String) -> Void
+    ) async throws(EngineError) -> Engine {
+        guard configuration.storePostgres != nil else {
+            return try Engine.open(configuration)
         }
+        var opened: (any Store)?
         do {
-            return try Engine.open(configuration, store: store)
+            let database = try StoreAccess.database(of: configuration)
+            let (store, lease) = try await StoreAccess.claim(database, of: configuration) { exit($0.description) }
+            opened = store
+            let engine = try Engine.open(configuration, store: store, lease: lease)
+            _ = try await engine.recover()
+            return engine
         } catch {
-            await store.close()
-            throw error
+            await opened?.close()
+            throw EngineError(describing: error)
         }
     }
 }

@@ -12,11 +12,13 @@ package struct StoredIncarnations: IncarnationMemory {
     private let run: RunID
     /// The incarnation that was persisted together with the run.
     private let first: FirstPin?
+    package let isShared: Bool
 
-    package init(store: any Store, run: RunID, first: FirstPin? = nil) {
+    package init(store: any Store, run: RunID, first: FirstPin? = nil, isShared: Bool = false) {
         self.store = store
         self.run = run
         self.first = first
+        self.isShared = isShared
     }
 
     package func incarnation(at place: String) async throws -> String? {

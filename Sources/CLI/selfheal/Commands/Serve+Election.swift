@@ -1,0 +1,108 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Dispatch
+import Glibc
+import Logging
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealDaemon
+import SelfhealEngine
+import Synchronization
+
+/// The start of a daemon with a shared store.
+extension Serve {
+    /// The configuration and the runbooks, with the state of their files before they were loaded.
+    struct LoadedFiles {
+        var state: String
+        var configuration: SelfhealConfiguration
+        var runbooks: [Daemon.Runbook]
+    }
+
+    /// Follows the leader, and keeps `loaded` current, until this daemon is elected.
+    func waitForElection(
+        _ loaded: inout LoadedFiles,
+        from files: ServiceFiles,
+        logger: Logger,
+        log: LogBuffer,
+        manager: SystemdNotifier
+    ) async throws -> Engine {
+        let current = FollowerFiles(loaded)
+        let reloading = Task { await current.keepLoading(from: files, logger: logger) }
+        let signals = [SIGINT, SIGTERM].map { number in
+            Self.onSignal(number) {
+                manager.send("STOPPING=1")
+                log.flush(within: .seconds(1))
+                _exit(0)
+            }
+        }
+        defer {
+            reloading.cancel()
+            // A signal must not be lost before the leader's handlers exist.
+            for (number, source) in zip([SIGINT, SIGTERM], signals) {
+                source.cancel()
+                signal(number, SIG_DFL)
+            }
+            loaded = current.loaded
+        }
+        let candidate = try Candidate(
+            configuration: { current.loaded.configuration },
+            version: Selfheal.version,
+            logger: logger,
+            manager: manager
+        )
+        return try await candidate.becomeLeader { Self.restartAsFollower(because: $0, logger: logger, log: log) }
+    }
+
+    static func restartAsFollower(because reason: String, logger: Logger, log: LogBuffer) -> Never {
+        Reexecution.restart {
+            logger.log(.warning, event: "leadership_lost", "\(reason); restarting as a follower", fields: [])
+            log.flush(within: .milliseconds(100))
+            for number in [SIGINT, SIGTERM] {
+                signal(number, SIG_DFL)
+            }
+        }
+    }
+
+    static func onSignal(_ number: Int32, _ handler: @escaping @Sendable () -> Void) -> any DispatchSourceSignal {
+        signal(number, SIG_IGN)
+        let source = DispatchSource.makeSignalSource(signal: number)
+        source.setEventHandler(handler: handler)
+        source.resume()
+        return source
+    }
+}
+
+/// Reloads a follower's files, so that it probes and later leads with the current ones.
+private final class FollowerFiles: Sendable {
+    private let state: Mutex<Serve.LoadedFiles>
+
+    init(_ loaded: Serve.LoadedFiles) {
+        self.state = Mutex(loaded)
+    }
+
+    var loaded: Serve.LoadedFiles {
+        self.state.withLock { $0 }
+    }
+
+    func keepLoading(from files: ServiceFiles, logger: Logger) async {
+        var (tried, previous) = (self.loaded.state, self.loaded.state)
+        while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
+            let state = files.state
+            defer { previous = state }
+            // A file that has changed since the last look may be half written.
+            guard state != tried, state == previous else {
+                continue
+            }
+            tried = state
+            if let (configuration, runbooks) = try? files.load(), configuration.hasStore(of: self.loaded.configuration) {
+                self.state.withLock { $0 = .init(state: state, configuration: configuration, runbooks: runbooks) }
+                logger.log(.info, event: "configuration", "the configuration and the runbooks were reloaded", fields: [])
+            } else {
+                let text = "the changed files have errors or need a restart; the previous ones stay in effect"
+                logger.log(.error, event: "configuration_kept", text, fields: [])
+            }
+        }
+    }
+}

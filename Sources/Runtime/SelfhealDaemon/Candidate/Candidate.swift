@@ -1,0 +1,106 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import Leadership
+package import Logging
+import Monitoring
+import PostgresStorage
+import RunStorage
+import RunVocabulary
+import SQLiteStorage
+package import SelfhealConfiguration
+package import SelfhealEngine
+
+/// A daemon with a shared store, from its start until it becomes the leader.
+///
+/// A process leads at most once. When its lease ends, it starts again as a new candidate, which is as safe as a crash.
+package struct Candidate: Sendable {
+    private let configuration: @Sendable () -> SelfhealConfiguration
+    private let logger: Logger
+    private let manager: SystemdNotifier
+    private let database: PostgresDatabase
+    private let lock: EngineLock
+    private let election: Election
+
+    /// Locks the local directory; it does not connect to the store yet.
+    package init(
+        configuration: @escaping @Sendable () -> SelfhealConfiguration,
+        version: String,
+        logger: Logger,
+        manager: SystemdNotifier
+    ) throws {
+        (self.configuration, self.logger, self.manager) = (configuration, logger, manager)
+        let first = configuration()
+        self.database = try StoreAccess.database(of: first)
+        self.lock = try StoreAccess.lockDirectory(first)
+        let identity = try InstanceIdentity(daemonOf: first, version: version)
+        self.election = Election(first, as: identity, in: self.database, isDaemon: true)
+    }
+
+    /// Serves as a follower until this instance has the lease, and then opens its engine.
+    ///
+    /// `restart` is called with the reason when the instance must stop leading, and must not return.
+    package func becomeLeader(restart: @escaping @Sendable (_ reason: String) -> Void) async throws -> Engine {
+        let lease = try await self.follow { restart($0.description) }
+        let (own, term) = (lease.view.own, lease.grant.term)
+        let fields = [JSONMember("instance", .string(own)), JSONMember("term", .int(Int64(clamping: term)))]
+        self.logger.log(.warning, event: "leader_elected", "\(own) is the leader, with term \(term)", fields: fields)
+        do {
+            let store = try await StoreAccess.open(self.database, under: lease, holding: self.lock)
+            let engine = try Engine.open(self.configuration(), store: store, lease: lease)
+            for notice in try await engine.recover() {
+                self.logger.log(.error, event: notice.event, notice.message, fields: fields)
+            }
+            return engine
+        } catch let error as StoreError where error.mayPass {
+            restart(error.message)
+            throw error
+        } catch {
+            await lease.release()
+            throw error
+        }
+    }
+
+    private func follow(onEnd: @escaping @Sendable (Lease.End) -> Void) async throws -> Lease {
+        let election = self.election
+        let follower = Follower(configuration: self.configuration, view: { election.view }, logger: self.logger)
+        let own = election.view.own
+        self.logger.log(
+            .info,
+            event: "follower_started",
+            "\(own) is a follower of the store \(self.database.name)",
+            fields: [JSONMember("instance", .string(own))]
+        )
+        return try await withThrowingTaskGroup(of: Lease?.self) { group in
+            group.addTask {
+                try await follower.run()
+                return nil
+            }
+            group.addTask { try await self.campaign(onEnd: onEnd) }
+            group.addTask {
+                self.manager.send("READY=1\nSTATUS=following")
+                while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
+                    self.manager.send("WATCHDOG=1")
+                }
+                return nil
+            }
+            defer { group.cancelAll() }
+            guard let lease = try await group.next() ?? nil else {
+                throw CancellationError()
+            }
+            return lease
+        }
+    }
+
+    private func campaign(onEnd: @escaping @Sendable (Lease.End) -> Void) async throws -> Lease {
+        var reporter = ElectionReporter(of: self.election.view.own, self.configuration, logger: self.logger)
+        let lease = try await self.election.campaign(
+            prepare: { () throws(StoreError) in try await StoreAccess.requireSharedAuditKeys(self.configuration()) },
+            observe: { reporter.report($0) },
+            onEnd: onEnd
+        )
+        reporter.report(.following(lease.view))
+        return lease
+    }
+}

@@ -1,0 +1,48 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import LiveProbes
+import Monitoring
+import RunCore
+import RunPlan
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SystemIO
+
+extension Engine {
+    /// The guard rails that each action of a run passes.
+    func guardRails(
+        for binding: RunBinding,
+        _ clusters: RunClusters,
+        after history: [RunEvent]
+    ) async throws -> AdmissionGuard {
+        let watch = self.configuration.watch
+        let changes = binding.changes(in: history)
+        var admission = Admission(
+            binding,
+            isUnattended: binding.isUnattended,
+            panicThreshold: watch.panicThreshold,
+            after: changes.map(\.act)
+        )
+        admission.nodesElsewhere = Set(self.configuration.nodes(outside: binding.inventory).map(\.name))
+        try await self.completeLedger(for: admission.limits(watch.touch))
+        self.ledger.add(changes.lastChanges(in: binding.inventory))
+        return AdmissionGuard(
+            admission,
+            ledger: self.ledger,
+            probes: AdmissionProbes(self.probeRunner, in: binding.inventory, timeout: watch.timeout),
+            limits: { self.configuration.watch.touch },
+            freeze: { try await self.freeze(of: clusters.homes(changedBy: $0, in: binding.inventory)) },
+            connectivityProblem: self.monitor(clusters.scope)?.connectivityProblem,
+            lease: self.lease
+        )
+    }
+
+    /// Reads the recent changes of earlier engines once, and only if a limit needs them.
+    func completeLedger(for limits: BlastRadiusLimits) async throws {
+        if let window = limits.together?.window, !self.ledger.isComplete {
+            self.ledger.add(try await self.store.lastChanges(within: window, before: self.clock.now), completing: true)
+        }
+    }
+}

@@ -1,0 +1,59 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+package import Monitoring
+import Notifications
+import Outbox
+import RunVocabulary
+package import SelfhealConfiguration
+import SystemIO
+
+/// Sends notices without a store.
+extension SelfhealConfiguration {
+    /// The pauses between the attempts to send one notice.
+    private static let directPauses: [Duration] = [.seconds(1), .seconds(5), .seconds(15), .seconds(60)]
+
+    /// The channels that are notified of a takeover by a standby.
+    package var takeoverChannels: [String] {
+        self.takeover.channels.isEmpty ? self.watch.channels : self.takeover.channels
+    }
+
+    /// Sends a notice on each channel, and returns a description of each failure.
+    package func sendDirectly(_ notice: MonitorNotice, on names: [String], isResolution: Bool) async -> [String] {
+        let transfer = CurlTransfer()
+        var message = self.message(of: notice, at: SystemWallClock().now)
+        message.kind = isResolution ? .resolved : message.kind
+        var failures: [String] = []
+        do {
+            let channels = try self.outboxChannels(over: transfer)
+            await withTaskGroup(of: String?.self) { [message] group in
+                for name in names where !isResolution || channels.withFollowUps.contains(name) {
+                    group.addTask { await Self.send(OutboxRow(message, to: name, origin: .daemon), through: channels) }
+                }
+                for await case let failure? in group {
+                    failures.append(failure)
+                }
+            }
+        } catch {
+            failures.append(error.message)
+        }
+        await transfer.shutdown()
+        return failures
+    }
+
+    private static func send(_ row: OutboxRow, through channels: OutboxDispatcher.Channels) async -> String? {
+        var pauses = self.directPauses[...]
+        while true {
+            switch await channels.attempt(row, nil).outcome {
+            case .accepted, .skipped: return nil
+            case .rejected(let problem): return "channel '\(row.channel)' rejected a page: \(problem)"
+            case .failed(let problem), .limited(let problem, _):
+                guard let pause = pauses.popFirst() else {
+                    return "a page on channel '\(row.channel)' failed: \(problem)"
+                }
+                try? await Task.sleep(for: pause, clock: .continuous)
+            }
+        }
+    }
+}

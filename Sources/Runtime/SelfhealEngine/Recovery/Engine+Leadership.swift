@@ -1,0 +1,126 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+import Leadership
+package import Monitoring
+import Outbox
+import RunPlan
+import RunStorage
+package import RunVocabulary
+import SelfhealConfiguration
+import SystemIO
+
+/// The parts of an engine that exist only with a shared store.
+extension Engine {
+    static let promotionLoss = "PostgreSQL was promoted without synchronous replication, and may have lost commits"
+    /// The number of runs of one alert that get an id derived from it.
+    private static let derivedRunLimit = 100
+
+    /// Returns the instances that share the store; `nil` for SQLite.
+    package var instances: (@Sendable () -> InstanceView)? {
+        guard let lease = self.lease else {
+            return nil
+        }
+        return { lease.view }
+    }
+
+    /// Whether the store has failed in a way that another instance, or a restart of this one, can overcome.
+    package var hasLostSharedStore: Bool {
+        self.lease != nil && self.store.fault?.mayPass == true
+    }
+
+    /// Lets another instance take over at once; the process must then exit.
+    package func releaseLease() async {
+        await self.lease?.release()
+    }
+
+    /// Freezes after a promotion that may have lost commits or a takeover by a standby, and returns the log entries.
+    ///
+    /// It must be called before any run is driven.
+    package func recover() async throws -> [(event: String, message: String)] {
+        guard let lease = self.lease, lease.grant.mayHaveLostCommits || lease.grant.isTakeover else {
+            return []
+        }
+        var entries: [(event: String, message: String)] = []
+        if lease.grant.mayHaveLostCommits {
+            try await self.recordHistoryLoss(reason: Self.promotionLoss)
+            entries.append(("history_loss", "all automation is frozen: \(Self.promotionLoss)"))
+        }
+        if lease.grant.isTakeover {
+            entries.append(("takeover", try await self.freezeAfterTakeover(by: lease.view.own)))
+        }
+        try await lease.finishRecovery()
+        return entries
+    }
+
+    private func freezeAfterTakeover(by instance: String) async throws -> String {
+        let settings = self.configuration.takeover
+        var resumes = false
+        if try await self.freezes.current().all == nil {
+            let freeze = Freeze(by: Self.daemonName, because: Freeze.takeoverReason, since: self.clock.now)
+            try await self.freezes.keep(freeze, by: Self.daemonName)
+            resumes = settings.resumesAutomatically
+        }
+        let end = resumes ? "for \(settings.recoveryDelay)" : "until an operator runs 'selfheal unfreeze'"
+        let text = "The standby instance \(instance) is now the leader. Healing is frozen \(end)."
+        await self.announceTakeover(text, severity: .critical)
+        return text
+    }
+
+    /// Queues a notice for the channels of `disaster_recovery.failover`.
+    package func announceTakeover(_ text: String, severity: Severity) async {
+        var configuration = self.configuration
+        configuration.watch.channels = configuration.takeoverChannels
+        let notice = MonitorNotice(severity: severity, runbook: nil, message: text, incident: "takeover")
+        await self.outbox.submit(OutboxChanges(added: configuration.rows(of: notice, at: self.clock.now)))
+    }
+
+    /// Lifts a freeze of all clusters unless it has been changed, and returns whether it did.
+    package func lift(_ freeze: Freeze) async throws -> Bool {
+        guard try await self.freezes.current().all == freeze else {
+            return false
+        }
+        try await self.freezes.keep(nil, by: freeze.by)
+        return true
+    }
+
+    /// Returns an unused run id that depends only on the run's cause, or `nil` if a random id will do.
+    ///
+    /// If a promotion loses a run and its alert arrives again, the new run then finds the receipts of the lost one.
+    package func derivedRunID(for accepted: AcceptedAlert?, in scope: MonitorScope) async throws -> RunID? {
+        guard self.lease != nil, let accepted, !accepted.alert.began.isEmpty else {
+            return nil
+        }
+        let alert = accepted.alert
+        let day = alert.began.utf8.prefix(10).filter { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+        let prefix = alert.kind != .webhook && day.count == 8 ? String(decoding: day, as: UTF8.self) : "alert"
+        for repetition in 0..<Self.derivedRunLimit {
+            let cause = [scope.stored(accepted.runbook), alert.subject, alert.began, "\(repetition)"]
+            let id = "\(prefix)-\(ContentDigest(ofCanonical: .array(cause.map { .string($0) })).short)"
+            if try await self.store.runs(.identifierPrefix(id)).isEmpty, try await self.store.endOfPrunedRun(id) == nil {
+                return RunID(id)
+            }
+        }
+        return nil
+    }
+}
+
+extension OutboxDispatcher.Channels {
+    /// Returns channels that check the lease before each attempt.
+    func checking(_ lease: Lease?) -> Self {
+        Self(policies: self.policies) { row, state in
+            lease?.enforce()
+            return await self.attempt(row, state)
+        }
+    }
+}
+
+extension Freeze {
+    fileprivate static let takeoverReason = "a standby instance has taken over from the primary site"
+
+    /// Whether a takeover is its only reason, so that it may end without an operator.
+    package var isOfTakeover: Bool {
+        self.by == Engine.daemonName && self.because == Self.takeoverReason
+    }
+}

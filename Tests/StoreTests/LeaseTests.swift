@@ -1,0 +1,111 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import PostgresStorage
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import Testing
+
+@testable import Leadership
+
+/// Tests the lease against a real PostgreSQL; `scripts/ha-lab` tests whole daemons under faults.
+@Suite struct LeaseTests {
+    private struct Site {
+        let database: PostgresDatabase
+        var table: LeaseTable { LeaseTable(self.database, timeout: .seconds(180)) }
+
+        init() async throws {
+            self.database = try #require(try await StorePlace(.pgbouncer).database)
+            try await PostgresSchema.prepare(self.database)
+        }
+
+        func election(_ name: String) throws -> Election {
+            var configuration = SelfhealConfiguration()
+            configuration.storeDirectory = "/nonexistent/\(name)"
+            configuration.highAvailability.instance = name
+            configuration.highAvailability.lease = .minutes(10)
+            let identity = try InstanceIdentity(daemonOf: configuration, version: "1")
+            return Election(configuration, as: identity, in: self.database, isDaemon: true)
+        }
+
+        /// Takes the lease whether or not it is free.
+        func seize(_ name: String) async throws -> LeaseGrant? {
+            let identity = try self.election(name).identity
+            return try await self.table.acquire(after: self.table.read(), as: identity, duration: .seconds(1))
+        }
+    }
+
+    @Test func `one process has the lease, and the next one gets a higher term after its release`() async throws {
+        let site = try await Site()
+        let first = try await site.election("a").claim { _ in }
+        let refusal = await #expect(throws: StoreError.self) { _ = try await site.election("b").claim { _ in } }
+        #expect(refusal?.code == .heldByAnotherEngine(pid: nil))
+        await first.release()
+        let second = try await site.election("b").claim { _ in }
+        #expect(second.grant.term == first.grant.term + 1)
+        await second.release()
+    }
+
+    @Test func `of several that saw the same free lease, one wins`() async throws {
+        let site = try await Site()
+        let (table, state) = (site.table, try await site.table.read())
+        let winners = try await withThrowingTaskGroup(of: Bool.self) { group in
+            for identity in try ["a", "b", "c", "d"].map({ try site.election($0).identity }) {
+                group.addTask { try await table.acquire(after: state, as: identity, duration: .seconds(1)) != nil }
+            }
+            return try await group.reduce(0) { $0 + ($1 ? 1 : 0) }
+        }
+        #expect(winners == 1)
+        #expect(try await table.read().term == state.term + 1)
+    }
+
+    @Test func `a holder learns at its next renewal that the lease was taken`() async throws {
+        let site = try await Site()
+        let (ends, continuation) = AsyncStream<Lease.End>.makeStream()
+        let lease = try await site.election("a").claim { continuation.yield($0) }
+        while try await site.seize("b") == nil {}
+        #expect(await ends.first { _ in true } == .revoked)
+        await lease.release()
+        #expect(try await site.table.read().isHeld)
+    }
+
+    @Test(arguments: [true, false])
+    func `after a promotion the term jumps, and a possible loss stays marked`(wasSynchronous: Bool) async throws {
+        let site = try await Site()
+        let old = try #require(try await site.seize("a"))
+        let sql = "UPDATE selfheal_lease SET timeline = timeline - 1, is_synchronous = $1::boolean"
+        try await site.database.query(sql, ["\(wasSynchronous)"])
+        let promoted = try #require(try await site.seize("b"))
+        #expect(promoted.term >= old.term + 1_000_000)
+        #expect(promoted.mayHaveLostCommits == !wasSynchronous)
+        #expect(try await site.seize("c")?.mayHaveLostCommits == !wasSynchronous)
+    }
+
+    /// Each character is one check at an interval of 10 seconds, and `x` means that there was no leader.
+    @Test(arguments: [
+        ("xxxx", false), ("xxxxx", true), ("xx.xxx", true), ("xxxx.xx", false), ("xxxxx.", false),
+        ("xx..............................xxx", false),
+    ])
+    func `a standby needs enough recent failed checks, with the latest in a row`(checks: String, isLost: Bool) {
+        var watch = StandbyWatch(TakeoverSettings(), every: .seconds(10))
+        for (index, check) in checks.enumerated() {
+            watch.record(hasLeader: check == ".", at: .seconds(index * 10))
+            watch.record(hasLeader: check == ".", at: .seconds(index * 10 + 5))
+        }
+        #expect(watch.isPrimaryLost == isLost)
+        #expect(!watch.mayTakeOver)
+    }
+
+    @Test func `the timeout suffices without enough checks`() {
+        var settings = TakeoverSettings()
+        settings.isAutomatic = true
+        var watch = StandbyWatch(settings, every: .minutes(60))
+        watch.record(hasLeader: false, at: .zero)
+        watch.record(hasLeader: false, at: .seconds(299))
+        #expect(!watch.mayTakeOver)
+        watch.record(hasLeader: false, at: .seconds(300))
+        #expect(watch.mayTakeOver)
+    }
+}
