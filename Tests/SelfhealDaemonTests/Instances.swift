@@ -90,8 +90,8 @@ final class Instances: Sendable {
     func start(
         _ id: String,
         monitors: (any ProbeRunner)? = nil,
-        view: (@Sendable () -> InstanceView)? = nil,
-        change: (inout SelfhealConfiguration) -> Void = { _ in }
+        change: (inout SelfhealConfiguration) -> Void = { _ in },
+        view: (@Sendable () -> InstanceView)? = nil
     ) async throws {
         var changed = try self.configuration(id)
         change(&changed)

@@ -182,7 +182,7 @@ import Testing
         let store = try await place.open()
         let numbers = try await store.acceptAlerts([Self.row("a"), Self.row("b"), Self.row("c")]).compactMap { $0 }
         try await store.answerAlerts([numbers[0]], "refused")
-        try await store.resolveAlerts(
+        _ = try await store.resolveAlerts(
             [AlertEnd(subject: "b") { _ in true }, AlertEnd(subject: "c") { _ in false }],
             "over"
         )

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunStorage
+import SQLiteStorage
 import Testing
 
 @Suite struct ListingTests {

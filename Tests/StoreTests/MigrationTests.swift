@@ -4,6 +4,7 @@
 import Foundation
 import Outbox
 import RunStorage
+import SQLiteStorage
 import TestSupport
 import Testing
 

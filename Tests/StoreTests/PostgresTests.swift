@@ -5,6 +5,7 @@ import Outbox
 import PostgresStorage
 import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import TestSupport
 import Testing
 
