@@ -21,7 +21,10 @@ struct Selfheal: AsyncParsableCommand {
             CommandGroup(name: "Runs", subcommands: [Run.self, Resume.self, Runs.self, Show.self, ReplayCommand.self]),
             CommandGroup(
                 name: "Daemon",
-                subcommands: [Serve.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self, Notify.self, ClusterCommand.self]
+                subcommands: [
+                    Serve.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self, Notify.self,
+                    ClusterCommand.self,
+                ]
             ),
             CommandGroup(
                 name: "Setup",

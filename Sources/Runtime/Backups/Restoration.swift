@@ -36,7 +36,12 @@ package struct Restoration: Sendable {
     /// Without `auditKeyDirectory` the audit keys go into the store, and without `files` no other file is written.
     ///
     /// If `configuration` names a PostgreSQL database, the backup goes there, and that database must be empty.
-    package init(store: String, auditKeyDirectory: String? = nil, files: String? = nil, configuration: SelfhealConfiguration? = nil) {
+    package init(
+        store: String,
+        auditKeyDirectory: String? = nil,
+        files: String? = nil,
+        configuration: SelfhealConfiguration? = nil
+    ) {
         self.shared = configuration?.storePostgres == nil ? nil : configuration
         self.store = store
         self.auditKeyDirectory = auditKeyDirectory

@@ -52,7 +52,10 @@ package struct ClusterControl: Sendable {
         return try await self.nextLeader(after: state) { $0 == standby }
     }
 
-    private func nextLeader(after old: LeaseState, is isExpected: (String) -> Bool) async throws(StoreError) -> InstanceView {
+    private func nextLeader(
+        after old: LeaseState,
+        is isExpected: (String) -> Bool
+    ) async throws(StoreError) -> InstanceView {
         let deadline = ContinuousClock.now + max(old.duration * Self.leasesToWait, .seconds(10))
         while ContinuousClock.now < deadline, (try? await Task.sleep(for: Self.pollInterval)) != nil {
             let status = try await self.status()
@@ -60,7 +63,10 @@ package struct ClusterControl: Sendable {
                 return status
             }
         }
-        throw StoreError(.unreachable, "the leader has not changed yet; see 'selfheal cluster status' and the daemons' logs")
+        throw StoreError(
+            .unreachable,
+            "the leader has not changed yet; see 'selfheal cluster status' and the daemons' logs"
+        )
     }
 }
 

@@ -78,7 +78,10 @@ package final class Election: Sendable {
     ) async throws -> Lease {
         var (isPrepared, hasReported) = (false, false)
         var timer = LeaseTimer()
-        var standby = StandbyWatch(self.configuration.takeover, every: self.configuration.highAvailability.healthCheckInterval)
+        var standby = StandbyWatch(
+            self.configuration.takeover,
+            every: self.configuration.highAvailability.healthCheckInterval
+        )
         let (own, origin) = (self.identity.instance, ContinuousClock.now)
         while true {
             do throws(StoreError) {

@@ -156,7 +156,11 @@ package struct LeaseTable: Sendable {
     }
 
     /// Renews the lease, and returns `nil` if another process has it or the database was promoted.
-    func renew(as identity: InstanceIdentity, duration: Duration, isDaemon: Bool) async throws(StoreError) -> LeaseState? {
+    func renew(
+        as identity: InstanceIdentity,
+        duration: Duration,
+        isDaemon: Bool
+    ) async throws(StoreError) -> LeaseState? {
         let sql = """
             UPDATE selfheal_lease
             SET revision = revision + 1, renewed_at = clock_timestamp(), is_synchronous = \(Self.isSynchronous)

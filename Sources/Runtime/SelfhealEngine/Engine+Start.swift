@@ -62,7 +62,12 @@ extension Engine {
                 isFresh: true,
                 refusal: refusal,
                 log: StoreLog(store: self.store, audit: self.auditTrail, founding: founding),
-                memory: StoredIncarnations(store: self.store, run: binding.run, first: pin, isShared: self.lease != nil),
+                memory: StoredIncarnations(
+                    store: self.store,
+                    run: binding.run,
+                    first: pin,
+                    isShared: self.lease != nil
+                ),
                 observer: observer
             )
         }

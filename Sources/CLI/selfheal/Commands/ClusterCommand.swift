@@ -94,7 +94,9 @@ extension InstanceView {
         for instance in self.instances {
             let role = instance.id == self.leader?.id ? "leader" : instance.isStandby ? "standby" : "follower"
             let state = instance.isAlive ? role : "down"
-            table.add([instance.id, state, instance.version, "\(instance.weight)", instance.url ?? "-"].map(\.printable))
+            table.add(
+                [instance.id, state, instance.version, "\(instance.weight)", instance.url ?? "-"].map(\.printable)
+            )
         }
         return self.instances.isEmpty ? self.headline : "\(self.headline)\n\n\(table.text)"
     }

@@ -47,8 +47,13 @@ struct Restore: AsyncParsableCommand {
         let keyDirectory = configuration.map { $0.audit.keyDirectory ?? store }
         try await BackupCommand.reporting {
             let (location, name) = try BackupLocation.find(self.file, settings: settings, environment: Environment.all)
-            let result = try await Restoration(store: store, auditKeyDirectory: keyDirectory, files: self.files, configuration: self.store == nil ? configuration : nil)
-                .restore(name, from: location, keys: self.key.keys(settings))
+            let result = try await Restoration(
+                store: store,
+                auditKeyDirectory: keyDirectory,
+                files: self.files,
+                configuration: self.store == nil ? configuration : nil
+            )
+            .restore(name, from: location, keys: self.key.keys(settings))
             let isShared = self.store == nil && configuration?.storePostgres != nil
             Terminal.output(self.summary(result, store: isShared ? "PostgreSQL" : store).joined(separator: "\n"))
             for note in result.notes {

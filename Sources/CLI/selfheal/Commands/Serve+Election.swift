@@ -96,9 +96,15 @@ private final class FollowerFiles: Sendable {
                 continue
             }
             tried = state
-            if let (configuration, runbooks) = try? files.load(), configuration.hasStore(of: self.loaded.configuration) {
+            if let (configuration, runbooks) = try? files.load(), configuration.hasStore(of: self.loaded.configuration)
+            {
                 self.state.withLock { $0 = .init(state: state, configuration: configuration, runbooks: runbooks) }
-                logger.log(.info, event: "configuration", "the configuration and the runbooks were reloaded", fields: [])
+                logger.log(
+                    .info,
+                    event: "configuration",
+                    "the configuration and the runbooks were reloaded",
+                    fields: []
+                )
             } else {
                 let text = "the changed files have errors or need a restart; the previous ones stay in effect"
                 logger.log(.error, event: "configuration_kept", text, fields: [])

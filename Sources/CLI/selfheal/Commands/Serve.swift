@@ -63,7 +63,13 @@ struct Serve: AsyncParsableCommand {
             engine =
                 first.storePostgres == nil
                 ? try Engine.open(first)
-                : try await self.waitForElection(&loaded, from: files, logger: followerLogger, log: log, manager: manager)
+                : try await self.waitForElection(
+                    &loaded,
+                    from: files,
+                    logger: followerLogger,
+                    log: log,
+                    manager: manager
+                )
         } catch {
             log.flush(within: .seconds(1))
             Terminal.printMessage(EngineError(describing: error).message)

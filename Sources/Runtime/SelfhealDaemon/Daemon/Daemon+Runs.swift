@@ -17,7 +17,8 @@ extension Daemon {
         let name = launch.plan.runbook
         let subject = launch.subject
         // If the store cannot be read, the run cannot be created either.
-        let run = (try? await self.engine.derivedRunID(for: launch.alert, in: self.scope)) ?? self.dependencies.nextRun()
+        let run =
+            (try? await self.engine.derivedRunID(for: launch.alert, in: self.scope)) ?? self.dependencies.nextRun()
         let configuration = self.configuration
         let binding = RunBinding(
             run: run,

@@ -98,7 +98,8 @@ extension Engine {
         for repetition in 0..<Self.derivedRunLimit {
             let cause = [scope.stored(accepted.runbook), alert.subject, alert.began, "\(repetition)"]
             let id = "\(prefix)-\(ContentDigest(ofCanonical: .array(cause.map { .string($0) })).short)"
-            if try await self.store.runs(.identifierPrefix(id)).isEmpty, try await self.store.endOfPrunedRun(id) == nil {
+            if try await self.store.runs(.identifierPrefix(id)).isEmpty, try await self.store.endOfPrunedRun(id) == nil
+            {
                 return RunID(id)
             }
         }
