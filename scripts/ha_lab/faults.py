@@ -12,6 +12,8 @@ from .sandbox import partition, poll
 
 # In seconds. The runbook's limits are longer than twice the largest.
 CLOCK_JUMPS = (-3600, -90, -5, 5, 90, 3600)
+# A daemon that another fault restarts keeps its wrong time, which delays the timers of runs by that much.
+SMALL_CLOCK_JUMPS = (-15, -5, 5, 15)
 
 _delay_lock = threading.Lock()
 
@@ -19,10 +21,11 @@ _delay_lock = threading.Lock()
 class Fault:
     """One fault with its own random choices."""
 
-    def __init__(self, lab: Lab, kind: str, dice: random.Random) -> None:
+    def __init__(self, lab: Lab, kind: str, dice: random.Random, is_alone: bool) -> None:
         self.lab = lab
         self.kind = kind
         self.dice = dice
+        self.is_alone = is_alone
         self.description = kind
 
     def inject(self, delay: float = 0) -> None:
@@ -96,7 +99,7 @@ def one_way_partition(fault: Fault) -> None:
 
 def clock_jump(fault: Fault) -> None:
     instance, name = fault.victim()
-    offset = fault.dice.choice(CLOCK_JUMPS)
+    offset = fault.dice.choice(CLOCK_JUMPS if fault.is_alone else SMALL_CLOCK_JUMPS)
     fault.begin(f"move the clock of {name} by {offset:+} s")
     instance.machine.set_clock(offset)
     fault.last()

@@ -23,7 +23,7 @@ SPAN = 4
 def run_history(lab: Lab, name: str, kinds: Sequence[str], dice: random.Random) -> Json:
     """Injects these faults while alerts arrive, checks the result, and returns its description and counts."""
     before = totals(lab)
-    faults = [Fault(lab, kind, random.Random(dice.random())) for kind in kinds]
+    faults = [Fault(lab, kind, random.Random(dice.random()), is_alone=len(kinds) == 1) for kind in kinds]
     workload = Workload(lab, dice)
     lab.note(f"history {name}: {', '.join(kinds)}")
     try:

@@ -184,7 +184,7 @@ def standby(lab: Lab, settings: Settings) -> None:
 def confirm_takeover(lab: Lab, remote: Instance, earlier_notices: str) -> None:
     wait_until("the standby asks", lambda: "cluster take-over" in lab.notices.read_text().removeprefix(earlier_notices))
     require(not poll(lambda: lab.leader() is remote, 3 * lab.settings.lease_seconds), "the standby did not wait")
-    remote.cli("cluster", "take-over")
+    remote.cli("cluster", "take-over", remote.name)
     wait_until("the standby is the leader, and frozen", lambda: lab.is_frozen(remote))
     require(not poll(lambda: lab.ledger()[2:], 2), "a command was sent during the freeze")
     remote.cli("unfreeze")

@@ -60,7 +60,10 @@ package final class Engine: Sendable {
     let keyedStarts: KeyedStarts
     let changeFeed = ChangeFeed()
     let runViews = RunViewCache()
-    let votes = VoteQueue()
+    /// A voter's answer is predicted from the run's state, which another vote must not change in between.
+    let votes = RunTurns()
+    /// Orders the start of a run's driver and the direct writes to its journal.
+    let journalTurns = RunTurns()
     let verifier = BackgroundVerifier()
     let simulator = BackgroundSimulator()
     /// The recent and in-progress changes of all runs.
@@ -425,7 +428,9 @@ package final class Engine: Sendable {
         )
         // From here on operator input must go through the driver, because a vote written directly would conflict with
         // its journal.
-        self.state.withLock { $0.handles[run] = (driver.handle, clusters.scope) }
+        await self.journalTurns.takingTurn(in: run) { [handle = driver.handle] in
+            self.state.withLock { $0.handles[run] = (handle, clusters.scope) }
+        }
         defer {
             self.state.withLock { $0.handles[run] = nil }
             driver.handle.close()
@@ -454,7 +459,8 @@ package final class Engine: Sendable {
     /// Returns a handle to a run, whether this engine drives it or it is only in the store.
     package func reach(_ run: RunID) -> any ReachableRun {
         guard let (handle, scope) = self.state.withLock({ $0.handles[run] }) else {
-            return StoredRun(id: run, store: self.store, audit: self.auditTrail) { self.notices(of: $0) }
+            let stored = StoredRun(id: run, store: self.store, audit: self.auditTrail) { self.notices(of: $0) }
+            return WaitingRun(stored: stored, engine: self)
         }
         return DrivenRun(handle: handle, locks: self.locks, watch: self.monitor(scope))
     }

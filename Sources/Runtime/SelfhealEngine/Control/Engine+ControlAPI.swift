@@ -46,12 +46,7 @@ extension Engine: ControlAPI {
             configuration: try await self.configurationWithGroups(),
             acknowledge: self.pendingPages.acknowledge
         )
-        do {
-            return try await operators.perform(request, as: principal, on: self.reach(run))
-        } catch let error as StoreError where error.isSequenceConflict {
-            // The run was resumed in the meantime, so the request now goes to its driver.
-            return try await operators.perform(request, as: principal, on: self.reach(run))
-        }
+        return try await self.reaching(run) { try await operators.perform(request, as: principal, on: $0) }
     }
 
     package func perform(

@@ -49,9 +49,10 @@ extension Engine {
 
     /// Cancels a run that still waits for approval to start.
     package func withdraw(_ run: RunID, because reason: String) async throws {
-        let target = self.reach(run)
-        if try await target.machine().awaitsStartApproval {
-            _ = try await target.submit { .cancelRequested(by: Self.daemonName, because: reason, at: $0) }
+        try await self.reaching(run) { target in
+            if try await target.machine().awaitsStartApproval {
+                _ = try await target.submit { .cancelRequested(by: Self.daemonName, because: reason, at: $0) }
+            }
         }
     }
 

@@ -3,12 +3,11 @@
 
 import RunVocabulary
 
-/// Lets the votes of one run take turns.
+/// Lets the operations on one run take turns.
 ///
-/// A voter's answer is predicted from the run's state before the vote, which another vote must not change in between. The number of
-/// waiting votes is limited by the connections of the transports.
-actor VoteQueue {
-    /// The votes that wait behind the current one, for each run that has one.
+/// The number of waiting operations is limited by the connections of the transports.
+actor RunTurns {
+    /// The operations that wait behind the current one, for each run that has one.
     private var waiting: [RunID: [CheckedContinuation<Void, Never>]] = [:]
 
     func takingTurn<Result: Sendable>(
