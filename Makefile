@@ -1,6 +1,7 @@
 # make demo            breaks a ZooKeeper ensemble and shows the daemon detecting and fixing it; CASE=data shows a data loss instead
 # make demo CASE=cascade   kills two of three brokers; with KAFKA_HOME=DIR they are real, and the demo counts lost records
 # make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
+# make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
 # make test-failover   runs every fault story of the failover with etcd and with Consul (docs/failover.md)
 # make test            runs every test, including those with real servers
 # make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/lab.md)
@@ -14,14 +15,15 @@
 # make bench-watch     measures probing 1,000 to 10,000 nodes against an epoll loop, and the idle daemon with 1,000 nodes
 # make bench-trigger   measures the latency from an alert to its command against a server in C
 # make bench-web       measures the console and the API with 1,000 nodes and 100,000 runs, and a heal beside 200 event streams
+# make bench-ha        measures the takeover after the leader's death, and probing with 1, 2 and 3 instances
 # make bench-fleet     measures commands over SSH on 20, 200 and 1,000 hosts against other clients; PEERS=DIR has their programs
 # make bench-prover    measures `selfheal verify` against spin and C, the proofs of the shipped runbooks, and the simulator's speed
 # make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
 #                      shell, and crashes a simulated engine at every relevant point of every runbook; resumes where it was stopped.
-#                      It also runs the verifier's tests with full-size clusters and all mutants
+#                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover check build release install package test-package bench bench-watch bench-trigger bench-web bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover check build release install package test-package bench bench-watch bench-trigger bench-web bench-ha bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
 CASE ?= quorum
@@ -35,6 +37,9 @@ demo: packages-demo
 ifeq ($(CASE),failover)
 	scripts/packages failover
 	scripts/failover-lab demo
+else ifeq ($(CASE),ha)
+	scripts/packages ha
+	scripts/ha-lab story demo
 else
 	.build/debug/selfheal lab demo --story $(CASE) $(if $(filter cascade,$(CASE)),$(if $(KAFKA_HOME),--kafka '$(KAFKA_HOME)'))
 endif
@@ -89,6 +94,10 @@ bench-web: packages-test
 	$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product selfheal
 	scripts/bench-web .build-release/release/selfheal
 
+bench-ha: packages-test release
+	SELFHEAL=$(RELEASE) scripts/ha-lab bench-takeover
+	SELFHEAL=$(RELEASE) scripts/ha-lab bench-probes
+
 bench-fleet: packages-test
 	for product in EngineBenchmark FleetFloor; do \
 		$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product $$product || exit; \
@@ -108,6 +117,8 @@ torture: packages-test
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CronCalendarTests\.'
 	SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 $(SWIFT) test --skip-build --disable-xctest --filter '^EngineSimulationTests\.'
 	scripts/torture 200 --hosts 20 --records both --folder .build/torture
+	scripts/ha-lab story all
+	scripts/ha-lab histories 300 --folder .build/torture-ha
 
 fuzz: packages-build
 	scripts/fuzz $(SECONDS)

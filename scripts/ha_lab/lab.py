@@ -2,7 +2,6 @@
 
 import getpass
 import json
-import re
 import secrets
 import signal
 import time
@@ -91,11 +90,9 @@ class Lab:
 
     def elections(self) -> list[tuple[int, Instance]]:
         """Returns the term and the winner of each election in the logs, oldest first."""
-        found = []
+        found: list[tuple[int, Instance]] = []
         for instance in self._all_instances:
-            for event in instance.events("leader_elected"):
-                term = event.get("term") or re.findall(r"term (\d+)", event["message"])[0]
-                found.append((int(term), instance))
+            found += [(event["term"], instance) for event in instance.events("leader_elected")]
         return sorted(found, key=lambda election: election[0])
 
     def leader(self) -> Instance:

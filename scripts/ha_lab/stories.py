@@ -8,6 +8,7 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from . import checker
@@ -27,8 +28,12 @@ def wait_for_step(lab: Lab, incident: Incident, step: str) -> Command:
     return wait_until(f"'{step}' of {incident.name} begins", began)
 
 
+def has_ended(lab: Lab, incident: Incident) -> bool:
+    return bool(incident.refresh(lab.leader()) and incident.outcome)
+
+
 def wait_for_success(lab: Lab, incident: Incident) -> None:
-    wait_until(f"the run of {incident.name} ends", lambda: incident.refresh(lab.leader()) and incident.outcome)
+    wait_until(f"the run of {incident.name} ends", partial(has_ended, lab, incident))
     require(incident.outcome == "succeeded", incident.problem())
     check_safety(lab)
 
@@ -177,8 +182,14 @@ def standby(lab: Lab, settings: Settings) -> None:
         if not is_automatic:
             confirm_takeover(lab, remote, notices)
         require(wait_for_successor(lab, second) is remote, "the standby did not take over")
-        wait_for_success(lab, incident)
-        print(f"{remote.name} has taken over and has finished the heal")
+        wait_until("the interrupted run ends", partial(has_ended, lab, incident))
+        wait_until("healing resumes", partial(is_healing, lab, remote))
+        wait_for_success(lab, begin_heal(lab, f"after-{incident.name}", through=remote))
+        print(f"{remote.name} has taken over; the interrupted run has {incident.outcome}, and a new one has succeeded")
+
+
+def is_healing(lab: Lab, instance: Instance) -> bool:
+    return lab.is_frozen(instance) is False
 
 
 def confirm_takeover(lab: Lab, remote: Instance, earlier_notices: str) -> None:

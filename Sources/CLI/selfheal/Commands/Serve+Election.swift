@@ -3,7 +3,6 @@
 
 import ArgumentParser
 import Dispatch
-import Glibc
 import Logging
 import RunVocabulary
 import SelfhealConfiguration
@@ -30,20 +29,8 @@ extension Serve {
     ) async throws -> Engine {
         let current = FollowerFiles(loaded)
         let reloading = Task { await current.keepLoading(from: files, logger: logger) }
-        let signals = [SIGINT, SIGTERM].map { number in
-            Self.onSignal(number) {
-                manager.send("STOPPING=1")
-                log.flush(within: .seconds(1))
-                _exit(0)
-            }
-        }
         defer {
             reloading.cancel()
-            // A signal must not be lost before the leader's handlers exist.
-            for (number, source) in zip([SIGINT, SIGTERM], signals) {
-                source.cancel()
-                signal(number, SIG_DFL)
-            }
             loaded = current.loaded
         }
         let candidate = try Candidate(
@@ -59,18 +46,8 @@ extension Serve {
         Reexecution.restart {
             logger.log(.warning, event: "leadership_lost", "\(reason); restarting as a follower", fields: [])
             log.flush(within: .milliseconds(100))
-            for number in [SIGINT, SIGTERM] {
-                signal(number, SIG_DFL)
-            }
+            DaemonSignals.prepareForExec()
         }
-    }
-
-    static func onSignal(_ number: Int32, _ handler: @escaping @Sendable () -> Void) -> any DispatchSourceSignal {
-        signal(number, SIG_IGN)
-        let source = DispatchSource.makeSignalSource(signal: number)
-        source.setEventHandler(handler: handler)
-        source.resume()
-        return source
     }
 }
 

@@ -18,7 +18,6 @@ import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
 import SocketAPI
-import Synchronization
 import SystemIO
 
 struct Serve: AsyncParsableCommand {
@@ -56,7 +55,8 @@ struct Serve: AsyncParsableCommand {
         target.adopt(self.logging(first))
         let log = LogBuffer { target.write($0) }
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())
-        let hangUp = Self.onSignal(SIGHUP) { files.requestReload() }
+        let signals = DaemonSignals(manager: manager, log: log) { files.requestReload() }
+        defer { withExtendedLifetime(signals) {} }
         let followerLogger = Logger(clock: SystemWallClock()) { log.add($0) }
         let engine: Engine
         do {
@@ -77,8 +77,7 @@ struct Serve: AsyncParsableCommand {
         }
         let (configuration, runbooks) = (loaded.configuration, loaded.runbooks)
         target.adopt(self.logging(configuration))
-        let signals = self.endOnSignals(manager, log, engine) + [hangUp]
-        defer { withExtendedLifetime(signals) {} }
+        signals.attach(engine)
         engine.attachLog { request in
             log.entries(last: request.logLines, following: request.isFollowing)?.mapped { $0.json }
         }
@@ -160,51 +159,6 @@ struct Serve: AsyncParsableCommand {
         }
         if !names(.spanning).isEmpty {
             Terminal.printMessage("watched runbooks across clusters: \(names(.spanning))")
-        }
-    }
-
-    /// The longest that a stop waits for the checkpoint.
-    private static let checkpointSeconds = 5
-
-    /// Exits on SIGINT and SIGTERM.
-    ///
-    /// The journal is durable before any effect, so exiting at any time is as safe as a crash.
-    ///
-    /// The checkpoint only makes `selfheal.db` complete without its write-ahead log.
-    private func endOnSignals(
-        _ manager: SystemdNotifier,
-        _ log: LogBuffer,
-        _ engine: Engine
-    ) -> [any DispatchSourceSignal] {
-        [SIGINT, SIGTERM].map { number in
-            Self.onSignal(number) {
-                manager.send("STOPPING=1")
-                Terminal.printMessage(
-                    "the daemon is stopping; the next 'selfheal serve' or 'selfheal resume' continues "
-                        + "unfinished runs"
-                )
-                let exit: @Sendable (String?) -> Void = { failure in
-                    if let failure {
-                        Terminal.printMessage(
-                            "the store was not checkpointed (\(failure)); keep selfheal.db-wal with selfheal.db"
-                        )
-                    }
-                    log.flush(within: .seconds(1))
-                    _exit(0)
-                }
-                engine.checkpoint { failure in
-                    guard engine.instances != nil else {
-                        return exit(failure)
-                    }
-                    Task {
-                        await engine.releaseLease()
-                        exit(nil)
-                    }
-                }
-                DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(Self.checkpointSeconds)) {
-                    exit(engine.instances == nil ? "it took more than \(Self.checkpointSeconds) seconds" : nil)
-                }
-            }
         }
     }
 }

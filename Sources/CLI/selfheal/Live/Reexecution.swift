@@ -9,10 +9,20 @@ enum Reexecution {
     /// Held until the process is replaced, so that a second caller waits instead of going on with its action.
     private static let gate = Mutex(())
 
+    private static let isPrevented = Atomic(false)
+
+    /// Makes a later restart exit instead, because the process was asked to stop.
+    static func prevent() {
+        self.isPrevented.store(true, ordering: .sequentiallyConsistent)
+    }
+
     /// Calls `farewell` and starts again; if that fails, the process exits with status 3.
     static func restart(farewell: () -> Void) -> Never {
         self.gate.withLock { _ in
             farewell()
+            if self.isPrevented.load(ordering: .sequentiallyConsistent) {
+                _exit(0)
+            }
             // The supervisors of earlier copies are still children of this process.
             while waitpid(-1, nil, WNOHANG) > 0 {}
             self.closeDescriptorsOnExec()
