@@ -9,13 +9,14 @@ import Testing
 @Suite struct ReconciliationTests {
     private static func host(steps: String) async throws -> ServiceHost {
         let host = try await ServiceHost()
-        for name in ["web1", "web2"] {
-            try host.add(name, role: "web", port: 1, command: ["true"])
+        for number: UInt16 in [1, 2] {
+            try host.add("web\(number)", role: "web", port: number, command: ["true"])
         }
         try host.configure()
         let note = "cd \"${0%/*}\"; echo $1 >>ledger; while [ -e hold-$1 ]; do sleep 0.05; done"
         _ = try Selfheal.write(note, "note", in: host.directory)
         let text = steps.replacing(/NOTE (\w+)/) { "command: [sh, \(host.directory)/note, \($0.1)], effect: changes" }
+            .replacing("HOME", with: host.home)
         let targets = "targets: { first: { nodes: [web1] }, second: { nodes: [web2] } }"
         _ = try Selfheal.write("runbook: work\n\(targets)\nsteps:\n\(text)\n", "work.yaml", in: host.directory)
         return host
@@ -30,7 +31,7 @@ import Testing
         let host = try await Self.host(
             steps: """
                 - { id: one, run: { targets: first, NOTE one } }
-                - { id: two, run: { targets: second, NOTE two, directory: late }, \(retry) }
+                - { id: two, run: { targets: second, NOTE two, directory: HOME/late }, \(retry) }
                 - { id: three, run: { targets: first, NOTE three } }
                 - { id: four, run: { targets: second, NOTE four } }
                 - { id: five, run: { local: true, NOTE five }, \(retry) }
@@ -58,7 +59,9 @@ import Testing
         try await frozen.says(".three.web1.1.")
         try FileManager.default.removeItem(atPath: holds[1])
         let blocked = try await frozen.end()
-        let unsent = blocked.complaint.split(separator: "\n").filter { $0.contains("not sent") }
+        let unsent = blocked.complaint.split(separator: "\n").filter {
+            $0.contains(": not sent") && $0.contains("/note ")
+        }
         #expect(!unsent.isEmpty && unsent.allSatisfy { $0.contains("four") && $0.contains("frozen") }, "\(blocked)")
         #expect(host.ledger == ["one", "two", "three"])
 
@@ -90,7 +93,7 @@ import Testing
                 - { id: usual, run: { targets: first, NOTE usual }, next: done }
                 - { id: other, run: { targets: first, NOTE other }, if_in_doubt: plain }
                 - { id: plain, run: { targets: second, NOTE plain, repeat: never }, if_in_doubt: post }
-                - { id: post, request: { method: POST, url: "http://127.0.0.1:\(closed.port)" }, if_in_doubt: done }
+                - { id: post, request: { method: POST, url: "http://127.0.0.1:\(closed.port)", effect: changes }, if_in_doubt: done }
                 - { id: done, finish: { outcome: succeeded } }
                 """
         )

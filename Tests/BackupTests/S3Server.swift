@@ -13,6 +13,8 @@ final class S3Server {
             .first(where: FileManager.default.isExecutableFile)
     }()
 
+    private static let services = ["s3", "master", "volume", "filer"]
+
     private let project: Project
     private let ports: [ClosedPort]
     private var process: Int32?
@@ -23,7 +25,7 @@ final class S3Server {
     init() async throws {
         let identity = #"{"name":"t","credentials":[{"accessKey":"AK","secretKey":"SK"}],"actions":["Admin"]}"#
         self.project = try Project(["s3.json": #"{"identities":[\#(identity)]}"#])
-        let names = ["s3", "master", "volume", "filer"].flatMap { ["-\($0).port", "-\($0).port.grpc"] }
+        let names = Self.services.flatMap { ["-\($0).port", "-\($0).port.grpc"] }
         self.ports = try names.map { _ in try ClosedPort() }
         let directory = self.project.directory
         let options = [
@@ -31,6 +33,8 @@ final class S3Server {
             "-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=20", "-s3",
             "-s3.config=\(directory)/s3.json", "-s3.port.iceberg=0", "-s3.localSocket=\(directory)/s3.sock",
             "-filer.localSocket=\(directory)/filer.sock",
+            // Otherwise the first upload waits 15 seconds for an election.
+            "-master.peers=none",
         ]
         self.process = try startProgram(
             Self.program ?? "weed",
@@ -53,6 +57,9 @@ final class S3Server {
         if let process = self.process.take() {
             kill(process, SIGKILL)
             waitForEnd(of: process)
+            for (index, service) in Self.services.enumerated() {
+                unlink("/tmp/seaweedfs-\(service)-grpc-\(self.ports[2 * index + 1].port).sock")
+            }
         }
     }
 }

@@ -349,11 +349,16 @@ private struct Example {
     }
 
     @Test func `a refused legacy key names its replacement`() throws {
-        for name in ["plugins", "high availability", "disaster recovery"] {
+        // The last two sections are supported, so their help names the key that is missing.
+        let advice = [
+            "plugins": ["; remove it"], "high availability": ["postgres", "endpoints"],
+            "disaster recovery": ["storage", "standby"],
+        ]
+        for (name, words) in advice {
             let example = try #require(Self.examples.first { $0.name == name })
-            for diagnostic in Self.load(example).diagnostics {
-                #expect(diagnostic.help?.contains("; remove it") == true, "\(name): \(diagnostic.message)")
-            }
+            let helps = Self.load(example).diagnostics.map { $0.help ?? "" }
+            #expect(helps.allSatisfy { help in words.contains { help.contains($0) } }, "\(name): \(helps)")
+            #expect(words.allSatisfy { word in helps.contains { $0.contains(word) } }, "\(name): \(helps)")
         }
     }
 }

@@ -14,7 +14,7 @@ import Testing
 
 @testable import Peers
 
-@Suite struct SharedMonitoringTests {
+@Suite final class SharedMonitoringTests {
     /// The probes of a leader with a fixed opinion of every node.
     private struct Opinion: ProbeRunner {
         let isUp: Bool
@@ -27,11 +27,23 @@ import Testing
     }
 
     private static let nodes = (1...12).map { "k\($0)" }
-    /// Every node is the leader's port, which is open.
-    private static let settings = """
-        cluster: { name: test, kafka_brokers: [\(nodes.map { "{ name: \($0), host: 127.0.0.1, port: PORT }" }.joined(separator: ", "))] }
-        monitoring: { interval: 1s, timeout: 900ms, down_after: 1, up_after: 1 }
-        """
+    /// One open port for each node.
+    private let ports: [ClosedPort]
+
+    init() throws {
+        self.ports = try Self.nodes.map { _ in try ClosedPort() }
+        for port in self.ports {
+            port.listenWithoutAnswering()
+        }
+    }
+
+    private var settings: String {
+        let nodes = zip(Self.nodes, self.ports).map { "{ name: \($0), host: 127.0.0.1, port: \($1.port) }" }
+        return """
+            cluster: { name: test, kafka_brokers: [\(nodes.joined(separator: ", "))] }
+            monitoring: { interval: 1s, timeout: 900ms, down_after: 1, up_after: 1 }
+            """
+    }
 
     private static func sample(_ name: String, _ id: String) -> String {
         "selfheal_instance_\(name){instance_id=\"\(id)\"}"
@@ -89,7 +101,7 @@ import Testing
     }
 
     @Test func `a node that a second instance reaches is not down, and a standby probes nothing`() async throws {
-        let site = try Instances(Self.settings)
+        let site = try Instances(self.settings)
         site.shared.withLock { $0.standbys = ["c"] }
         try await site.start("b")
         try await site.start("c")
@@ -109,7 +121,7 @@ import Testing
     }
 
     @Test func `a silent, dead or misconfigured instance never makes a node fail`() async throws {
-        let site = try Instances(Self.settings)
+        let site = try Instances(self.settings)
         try await site.start("b")
         try await site.start("c")
         try await site.start("a", monitors: Opinion(isUp: true)) { configuration in

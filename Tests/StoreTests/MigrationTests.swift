@@ -107,7 +107,8 @@ import Testing
             #expect(!outcome.description.contains("p%40ss"))
         }
         func interrupt(_ engine: Running, in step: String, migratingTo target: String) async throws {
-            try await waitUntil("step \(step) starts") { ledger().contains(step) }
+            try await waitUntil("step \(step) starts") { ledger().contains(step) || engine.complaint.contains("error") }
+            try #require(ledger().contains(step), "\(engine.complaint)")
             try configure(postgres: true)
             try await expect(3, "in use", from: start("store", "migrate", "--to", target))
             engine.signal(SIGKILL)
@@ -118,7 +119,7 @@ import Testing
             let script =
                 "cd \(directory); echo \(name) >>ledger; while [ ! -e \(name) ] && [ -e ledger ]; do sleep 0.05; done"
             return
-                "  - { id: \(name), run: { local: true, command: [sh, -c, '\(script)'], effect: reads, timeout: 10m } }\n"
+                "  - { id: \(name), run: { local: true, command: [sh, -c, '\(script)'], effect: reads }, timeout: 10m }\n"
         }
         _ = try Selfheal.write("runbook: steps\ntitle: Steps\nsteps:\n" + steps.joined(), "steps.yaml", in: directory)
 

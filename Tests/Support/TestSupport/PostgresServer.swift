@@ -61,9 +61,11 @@ package final class PostgresServer {
     /// Creates a certificate for 127.0.0.1 that the server uses with `ssl=on`, and returns its path.
     package func createCertificate() throws -> String {
         let (key, certificate) = ("\(self.data)/server.key", "\(self.data)/server.crt")
+        // SCRAM's channel binding needs a signature with a hash function, which Ed25519 does not name.
         let words =
             Self.unprivileged + [
-                "/usr/bin/openssl", "req", "-x509", "-nodes", "-newkey", "ed25519", "-subj", "/CN=127.0.0.1",
+                "/usr/bin/openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                "-subj", "/CN=127.0.0.1",
             ]
         guard try runProgram(words[0], words.dropFirst() + ["-keyout", key, "-out", certificate]) == 0 else {
             throw Failure(description: "openssl could not create a certificate")
