@@ -54,6 +54,15 @@ struct SharedServer {
         _ = try await connection.query(sql, rowLimit: 100, by: .now + .seconds(180))
     }
 
+    static func term(at url: String) async throws -> UInt64 {
+        try await PostgresStore.open(PostgresDatabase(url: Secret(url)), term: nil).term
+    }
+
+    /// Changes the lease, in place of a wait or a promotion.
+    static func updateLease(at url: String, set assignment: String) async throws {
+        try await PostgresDatabase(url: Secret(url)).query("UPDATE selfheal_lease SET \(assignment)")
+    }
+
     func createDatabase() async throws -> String {
         let name = "test_\(UInt64.random(in: 0...UInt64.max))"
         try await self.execute("CREATE DATABASE \(name)")

@@ -69,16 +69,28 @@ package struct Restoration: Sendable {
             let alerts = try await HistoryLoss.dropPendingTriggers(in: store, reason: reason)
             await store.close()
 
-            for (path, bytes) in files {
-                try OpenFile.create(path, bytes)
-            }
             let now = SystemWallClock().now.milliseconds
             let old = "\(self.store)/before-restore-\(now)"
-            let notes = try self.restoreAuditKeys(of: archive, suffix: "from-backup-\(now)")
+            var notes: [String] = []
+            func writeFiles() throws {
+                for (path, bytes) in files {
+                    try OpenFile.create(path, bytes)
+                }
+                notes = try self.restoreAuditKeys(of: archive, suffix: "from-backup-\(now)")
+            }
             var keptOld = false
             if let shared = self.shared {
-                try await StoreAccess.load(work.path, into: shared)
+                do {
+                    try await StoreAccess.load(work.path, into: shared, prepare: writeFiles)
+                } catch let error as StoreError where error.code == .notEmpty {
+                    throw BackupError(
+                        .conflict,
+                        "\(error.message); create a new database, put its URL in 'store.postgres' on every "
+                            + "instance, and restore again"
+                    )
+                }
             } else {
+                try writeFiles()
                 keptOld = try replacement.install(from: work.path, keepingOldIn: old)
             }
             return Result(

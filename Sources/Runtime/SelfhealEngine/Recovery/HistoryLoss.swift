@@ -41,7 +41,16 @@ package struct HistoryLoss: Hashable, Sendable, Codable {
     @discardableResult
     package static func record(in store: any Store, reason: String) async throws -> [RunSummary] {
         // The records are not encrypted, because the machine may have no configuration yet.
-        let audit = try AuditTrail(store: store, configuration: SelfhealConfiguration())
+        try await self.record(in: store, of: SelfhealConfiguration(), reason: reason)
+    }
+
+    @discardableResult
+    static func record(
+        in store: any Store,
+        of configuration: SelfhealConfiguration,
+        reason: String
+    ) async throws -> [RunSummary] {
+        let audit = try AuditTrail(store: store, configuration: configuration)
         return try await self.record(audit, FreezeStore(store: store, audit: audit), reason: reason)
     }
 

@@ -29,9 +29,17 @@ extension StoreAccess {
     }
 
     /// Copies the SQLite store in a directory into the configured PostgreSQL database, which must be empty.
-    package static func load(_ directory: String, into configuration: SelfhealConfiguration) async throws {
+    ///
+    /// `prepare` runs once the database is known to be empty, and before any engine can open it.
+    package static func load(
+        _ directory: String,
+        into configuration: SelfhealConfiguration,
+        prepare: () throws -> Void
+    ) async throws {
         let source = try SQLiteCopySource(directory: directory)
-        try await StoreCopy.copy(from: source, to: PostgresCopyTarget(self.database(of: configuration)))
+        let target = try await PostgresCopyTarget(self.database(of: configuration))
+        try prepare()
+        try await StoreCopy.copy(from: source, to: target)
     }
 
     /// Moves the SQLite store in the configured directory to the configured database.
@@ -39,7 +47,7 @@ extension StoreAccess {
         let database = try self.database(of: configuration)
         var local = configuration
         local.storePostgres = nil
-        return try await self.holding(local) {
+        return try await self.holding(local) { _ in
             let source = try SQLiteCopySource(directory: local.storeDirectory.absolutePath)
             let target = try await PostgresCopyTarget(database)
             try await SharedAuditKeys(configuration, database).require(signing: true)
@@ -60,7 +68,11 @@ extension StoreAccess {
         guard self.unmigratedStore(configuration) == nil else {
             throw StoreError.notEmpty(local.storeDirectory)
         }
-        return try await self.holding(configuration) {
+        return try await self.holding(configuration) { store in
+            // The lease is not copied, so its record of a promotion would be lost, and commands could run twice.
+            if let store, try await !database.query("SELECT 1 FROM selfheal_lease WHERE lost_commits").isEmpty {
+                try await HistoryLoss.record(in: store, of: configuration, reason: Engine.promotionLoss)
+            }
             let source = try await PostgresCopySource(database)
             let target = try SQLiteCopyTarget(directory: local.storeDirectory.absolutePath)
             try await self.move(source, to: target)
@@ -73,16 +85,18 @@ extension StoreAccess {
     }
 
     /// Keeps engines out of an existing store, or out of the directory if a migration has marked the store already.
+    ///
+    /// `body` gets the open store, unless it is marked.
     private static func holding(
         _ configuration: SelfhealConfiguration,
-        _ body: () async throws -> StoreMigration
+        _ body: ((any Store)?) async throws -> StoreMigration
     ) async throws -> StoreMigration {
         guard try await self.isMigrated(configuration) else {
-            return try await self.using(configuration, for: .writing) { _ in try await body() }
+            return try await self.using(configuration, for: .writing) { try await body($0) }
         }
         let lock = try EngineLock(directory: configuration.storeDirectory)
         defer { lock.release() }
-        return try await body()
+        return try await body(nil)
     }
 
     private static func isMigrated(_ configuration: SelfhealConfiguration) async throws(StoreError) -> Bool {

@@ -57,8 +57,9 @@ package enum StoreAccess {
         of configuration: SelfhealConfiguration,
         onEnd: @escaping @Sendable (Lease.End) -> Void
     ) async throws(StoreError) -> (store: any Store, lease: Lease) {
-        let lock = try self.lockDirectory(configuration)
+        // This comes first, because after a migration to SQLite the database's refusal names the right fix.
         try await PostgresSchema.prepare(database)
+        let lock = try self.lockDirectory(configuration)
         try await SharedAuditKeys(configuration, database).require(signing: false)
         let identity = InstanceIdentity(commandOf: configuration)
         let lease = try await Election(configuration, as: identity, in: database, isDaemon: false).claim(onEnd: onEnd)
@@ -146,7 +147,8 @@ package enum StoreAccess {
         return StoreError(
             .notEmpty,
             "'store.postgres' is set, but \(local.name) is still a usable store; move its contents with "
-                + "'selfheal store migrate --to postgres', or move the file away"
+                + "'selfheal store migrate --to postgres', remove 'store.postgres' to keep using it, or move the "
+                + "file away if it is obsolete"
         )
     }
 }
