@@ -65,6 +65,14 @@ import Testing
         #expect(loaded.diagnostics.map { $0.message.contains(name) } == [true])
     }
 
+    @Test func `without the database's password the directory is known, and the store is not SQLite`() {
+        let loaded = Loaded.withCluster("store: { folder: /srv/heal, postgres: \"postgres://u:${UNSET}@db/heal\" }\n")
+        #expect(loaded.configuration == nil)
+        #expect(
+            loaded.result.partial?.storeDirectory == "/srv/heal" && loaded.result.partial?.storePostgres?.reveal() == ""
+        )
+    }
+
     @Test func `a disabled section may hold any keys, as in earlier versions`() {
         let text = "high_availability: { enabled: false, peers: 3 }\ndisaster_recovery: { enabled: false, site: b }\n"
         #expect(Loaded.withCluster(text).configuration?.highAvailability.isEnabled == false)

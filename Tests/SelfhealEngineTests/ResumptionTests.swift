@@ -35,7 +35,7 @@ import Testing
             return try await run.submit { .cancelRequested(by: "ada", because: "wrong", at: $0) }
         }
         #expect(isAccepted)
-        #expect(try await driving?.value.kind == .cancelled)
+        #expect(try await driving?.value == .cancelled)
         await engine.close()
     }
 }

@@ -138,11 +138,15 @@ package struct SelfhealConfiguration: Hashable, Settings {
         loaded.configuration = loaded.diagnostics.hasErrors ? nil : configuration
         if loaded.diagnostics.hasErrors, Self.isStoreCertain(tree, layers.diagnostics, loaded.diagnostics) {
             loaded.partial = configuration
+            if let url = tree.pair("store")?.value.pair("postgres"), url.hasError(in: loaded.diagnostics) {
+                // The control socket can still be used. An empty URL keeps commands from opening SQLite instead.
+                loaded.partial?.storePostgres = Secret("")
+            }
         }
         return loaded
     }
 
-    /// Whether the store's location is known despite the errors.
+    /// Whether the store's directory is known despite the errors.
     ///
     /// A layer that could not be merged might have set another one.
     private static func isStoreCertain(_ tree: YAMLNode, _ layers: [Diagnostic], _ all: [Diagnostic]) -> Bool {
@@ -155,11 +159,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
             return !all.contains { $0.severity == .error && sections.contains($0.span) }
         }
         // Its keys may be in several files.
-        let pairs = [store] + (store.value.mapping ?? [])
-        return !all.contains { diagnostic in
-            diagnostic.severity == .error
-                && pairs.contains { $0.key.span.contains(diagnostic.span) || $0.value.span.contains(diagnostic.span) }
-        }
+        let pairs = store.value.mapping?.filter { $0.key.text != "postgres" } ?? [store]
+        return !pairs.contains { $0.hasError(in: all) }
     }
 
     /// Loads a configuration that consists of a single file.
@@ -367,4 +368,12 @@ extension SelfhealConfiguration {
             Key("sasl", .table(.securitySASL), "Other tools' way to require 'kafka.sasl'."),
         ] + UnsupportedKeys.entries(UnsupportedKeys.security)
     )
+}
+
+extension YAMLPair {
+    fileprivate func hasError(in diagnostics: [Diagnostic]) -> Bool {
+        diagnostics.contains { diagnostic in
+            diagnostic.severity == .error && [self.key.span, self.value.span].contains { $0.contains(diagnostic.span) }
+        }
+    }
 }

@@ -77,7 +77,7 @@ package final class Election: Sendable {
         onEnd: @escaping @Sendable (Lease.End) -> Void
     ) async throws -> Lease {
         var (isPrepared, hasReported) = (false, false)
-        var timer = LeaseTimer()
+        var (timer, lastRead) = (LeaseTimer(), ContinuousClock.now)
         var standby = StandbyWatch(
             self.configuration.takeover,
             every: self.configuration.highAvailability.healthCheckInterval
@@ -92,7 +92,7 @@ package final class Election: Sendable {
                 }
                 let state = try await self.table.report(self.identity, duration: self.duration)
                 try self.requireUniqueID(in: state, after: hasReported)
-                hasReported = true
+                (hasReported, lastRead) = (true, .now)
                 let age = timer.age(of: state.revision, at: .now)
                 let isFree = !state.isHeld || age >= state.duration || state.place == self.identity.place
                 let view = state.view(of: own.id, isExpired: isFree)
@@ -112,7 +112,10 @@ package final class Election: Sendable {
                 guard error.mayPass else {
                     throw error
                 }
-                self.latest.withLock { $0.storeProblem = error.message }
+                self.latest.withLock { view in
+                    view.storeProblem = error.message
+                    view.leader = ContinuousClock.now - lastRead < self.duration ? view.leader : nil
+                }
                 standby.record(hasLeader: false, at: .now - origin)
                 observe(.failed(error.message))
             }

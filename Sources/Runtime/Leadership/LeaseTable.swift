@@ -112,10 +112,12 @@ package struct LeaseTable: Sendable {
         )
     }
 
-    /// Reports that an instance is alive, and returns the state from before the report.
+    /// Reports that an instance is alive, and returns the state with the ``LeaseState/places`` from before the report.
     func report(_ identity: InstanceIdentity, duration: Duration) async throws(StoreError) -> LeaseState {
         let statements = Self.reads + [Self.heartbeat(identity, duration)]
-        return try self.state(await self.database.transaction(statements, within: self.timeout))
+        var state = try self.state(await self.database.transaction(statements, within: self.timeout))
+        state.instances = state.instances.filter { $0.id != identity.instance.id } + [identity.instance]
+        return state
     }
 
     /// Takes the lease and starts a new term, unless the lease has changed since `state`.

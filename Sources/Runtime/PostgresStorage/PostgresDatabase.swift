@@ -28,6 +28,13 @@ package final class PostgresDatabase: Sendable {
 
     /// Checks the URL, but does not connect yet.
     package init(url: Secret<String>) throws(StoreError) {
+        guard !url.reveal().isEmpty else {
+            throw StoreError(
+                .cannotOpen,
+                "this command needs the database, but 'store.postgres' has an error or an unset variable; fix that, "
+                    + "or use --server"
+            )
+        }
         do {
             self.finder = PrimaryFinder(try PostgresURL(url))
         } catch {

@@ -107,7 +107,10 @@ extension ConfigurationReader {
             for channel in automation.texts("notification_channels") ?? [] {
                 // The short form `notifications.smtp` defines the mail channel under that name.
                 let name = channel.value == "email" && !names.contains("email") ? "smtp" : channel.value
-                if !names.contains(name) {
+                if names.isEmpty {
+                    let help = "define '\(channel.value)' under 'notifications.channels'"
+                    self.sink.report(.lacking("a channel of that name", for: channel, help: help))
+                } else if !names.contains(name) {
                     automation.refuse(channel, for: "notification_channels", known: names)
                 }
                 settings.channels.append(name)

@@ -69,7 +69,7 @@ package struct Candidate: Sendable {
         self.logger.log(
             .info,
             event: "follower_started",
-            "\(own) is a follower of the store \(self.database.name)",
+            "\(own) starts as a follower, with the store \(self.database.name)",
             fields: [JSONMember("instance", .string(own))]
         )
         return try await withThrowingTaskGroup(of: Lease?.self) { group in

@@ -42,7 +42,7 @@ struct ElectionReporter {
 
     private mutating func follow(_ view: InstanceView) {
         if self.failingSince.take() != nil {
-            let text = "Instance \(self.own) reaches the store again."
+            let text = "Instance \(self.own) can take part in the election again."
             self.log(.warning, "store_recovered", text)
             if let page = self.outagePage.take() {
                 _ = self.send(text, about: "store", on: self.configuration().watch.channels, resolving: page)

@@ -44,6 +44,12 @@ extension StoreAccess {
                 inDoubt: try await store.runs(.inState(doubtful)).count
             )
             found.leader = await self.leader(configuration)
+            if found.leader == nil, found.status.engine != nil {
+                found.problems.append(
+                    "a daemon is running, but there is no leader, so nothing is healed; see its log, and check etcd "
+                        + "if 'high_availability.coordination' uses it"
+                )
+            }
             if try await database.query("SHOW fsync").first?["fsync"] == "off" {
                 found.problems.append(
                     "\(database.name) has fsync = off, so a power failure can make commands run twice; turn fsync on"
