@@ -76,9 +76,9 @@ class Instance:
                     pass  # A kill has cut this line.
             return [event for event in self._events if event.get("event") == name]
 
-    def cli(self, *words: str) -> str:
+    def cli(self, *words: str, statuses: tuple[int, ...] = (0,)) -> str:
         """Runs a command of selfheal on the daemon's machine."""
-        return run(*self.machine.command(self.binary, *words, "--config", self.configuration))
+        return run(*self.machine.command(self.binary, *words, "--config", self.configuration), statuses=statuses)
 
     def request(self, path: str, token: str = "", body: object = None) -> str | None:
         """Sends a GET, or a POST if there is a body. Returns the answer if it reports success."""

@@ -37,6 +37,9 @@ class Lab:
         self.directory = directory
         self.settings = Settings()
         self.alert_token = secrets.token_hex(16)
+        self._token_file = directory / "alert_token"
+        self._token_file.touch(mode=0o600)
+        self._token_file.write_text(self.alert_token)
         self.tokens: dict[str, str] = {}
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", directory / "user_key")
         (directory / "keys").mkdir(mode=0o700)
@@ -63,7 +66,7 @@ class Lab:
         if settings.backend == "etcd":
             self.etcd.start()
         for instance in self.instances:
-            instance.configuration.write_text(json.dumps(self._configuration(instance)))
+            instance.configuration.write_text(json.dumps(self._configuration(instance), indent=1))
             instance.start()
         self.wait_until_whole()
 
@@ -80,7 +83,8 @@ class Lab:
         return status.get("leader") in alive and alive >= {instance.name for instance in self.instances}
 
     def status(self) -> Json:
-        status: Json = json.loads(self.instances[-1].cli("cluster", "status", "--format", "json"))
+        # The exit status is 1 while there is no leader.
+        status: Json = json.loads(self.instances[-1].cli("cluster", "status", "--format", "json", statuses=(0, 1)))
         return status
 
     def sign_in(self) -> None:
@@ -120,13 +124,16 @@ class Lab:
             | {"ssh": {"host_key": host.public_key}}
             for host in self.hosts
         ]
-        fleet = [{"name": f"n{n}", "host": Fleet.address(n), "roles": ["fleet"]} for n in range(settings.nodes)]
+        fleet = [
+            {"name": f"n{n}", "host": Fleet.address(n), "roles": ["fleet"], "ssh": hosts[0]["ssh"]}
+            for n in range(settings.nodes)
+        ]
         configuration: Json = {
             "cluster": {"name": "shop", "nodes": hosts + fleet},
             "store": {"folder": "store"},
             "ssh": {"user": getpass.getuser(), "port": SSH_PORT, "identity_file": f"{self.directory}/user_key"},
             "people": [{"name": name, "roles": ["sre"]} for name in APPROVERS],
-            "http": {"listen": f"0.0.0.0:{HTTP_PORT}", "alertmanager": {"token": self.alert_token}},
+            "http": {"listen": f"0.0.0.0:{HTTP_PORT}", "alertmanager": {"token": f"${{file:{self._token_file}}}"}},
             "security": {
                 "audit": {"key_directory": f"{self.directory}/keys"},
                 "rbac": {"permissions": {"sre": ["*:*"]}},

@@ -52,10 +52,10 @@ def uptime() -> float:
     return float(Path("/proc/uptime").read_text().split()[0])
 
 
-def run(*words: str | Path) -> str:
-    """Runs a program that must succeed, and returns its output."""
+def run(*words: str | Path, statuses: Sequence[int] = (0,)) -> str:
+    """Runs a program that must exit with one of these statuses, and returns its output."""
     result = subprocess.run(words, capture_output=True, text=True, timeout=TIME_LIMIT, check=False)
-    require(result.returncode == 0, f"'{' '.join(map(str, words))}' failed: {result.stderr}{result.stdout}")
+    require(result.returncode in statuses, f"'{' '.join(map(str, words))}' failed: {result.stderr}{result.stdout}")
     return result.stdout
 
 
