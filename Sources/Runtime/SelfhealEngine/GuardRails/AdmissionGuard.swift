@@ -98,22 +98,32 @@ final class AdmissionGuard: Sendable {
 
 /// The ``ChangeLedger`` that all runs of one engine share.
 final class SharedLedger: Sendable {
-    private let state = Mutex((ledger: ChangeLedger(), isComplete: false))
+    private let ledger = Mutex(ChangeLedger())
+    private let reading = Mutex<Task<Void, any Error>?>(nil)
 
-    /// Whether it includes the changes of earlier engines.
-    var isComplete: Bool {
-        self.state.withLock { $0.isComplete }
+    func add(_ changes: [NodeName: Instant]) {
+        self.ledger.withLock { $0.add(changes) }
     }
 
-    func add(_ changes: [NodeName: Instant], completing: Bool = false) {
-        self.state.withLock { state in
-            state.ledger.add(changes)
-            state.isComplete = state.isComplete || completing
+    /// Adds the changes of earlier engines once, however many runs ask at the same time.
+    ///
+    /// After a failure, the next caller reads them again.
+    func complete(with read: @escaping @Sendable () async throws -> [NodeName: Instant]) async throws {
+        let task = self.reading.withLock { reading in
+            let task = reading ?? Task { self.add(try await read()) }
+            reading = task
+            return task
+        }
+        do {
+            try await task.value
+        } catch {
+            self.reading.withLock { $0 = $0 == task ? nil : $0 }
+            throw error
         }
     }
 
     fileprivate func update<Value: Sendable>(_ body: (inout ChangeLedger) -> Value) -> Value {
-        self.state.withLock { body(&$0.ledger) }
+        self.ledger.withLock { body(&$0) }
     }
 }
 

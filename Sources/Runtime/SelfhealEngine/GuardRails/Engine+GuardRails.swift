@@ -41,8 +41,8 @@ extension Engine {
 
     /// Reads the recent changes of earlier engines once, and only if a limit needs them.
     func completeLedger(for limits: BlastRadiusLimits) async throws {
-        if let window = limits.together?.window, !self.ledger.isComplete {
-            self.ledger.add(try await self.store.lastChanges(within: window, before: self.clock.now), completing: true)
+        if let window = limits.together?.window {
+            try await self.ledger.complete { try await self.store.lastChanges(within: window, before: self.clock.now) }
         }
     }
 }
