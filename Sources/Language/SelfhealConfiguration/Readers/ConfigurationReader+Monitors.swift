@@ -151,8 +151,9 @@ extension ConfigurationReader {
             }
         }
         var isUsed = [Bool](repeating: false, count: general?.count ?? 0)
-        for index in inventory.nodes.indices {
-            let node = inventory.nodes[index]
+        // Each assignment to the inventory's nodes sorts them.
+        var nodes = inventory.nodes
+        for (index, node) in inventory.nodes.enumerated() {
             let own = self.ownMonitors.entries[node.name]
             guard let entries = own ?? general else {
                 continue
@@ -178,13 +179,14 @@ extension ConfigurationReader {
             }
             // Entries for other nodes do not affect this one.
             if hasEntry {
-                inventory.nodes[index].monitors = monitors
-                inventory.nodes[index].monitor = monitors.first?.probe
+                nodes[index].monitors = monitors
+                nodes[index].monitor = monitors.first?.probe
             }
         }
-        for index in inventory.nodes.indices where inventory.nodes[index].has(.kraftController) {
-            Self.addQuorumMonitor(to: &inventory.nodes[index])
+        for index in nodes.indices where nodes[index].has(.kraftController) {
+            Self.addQuorumMonitor(to: &nodes[index])
         }
+        inventory.nodes = nodes
         for (entry, isUsed) in zip(general ?? [], isUsed) where !isUsed {
             if case .word(let word) = entry.way {
                 self.sink.report(.methodForNoNode(entry.name.value, word.needs, at: entry.name.span))
