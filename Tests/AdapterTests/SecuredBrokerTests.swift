@@ -97,11 +97,12 @@ import Testing
             if wish["authorities"]:
                 context.verify_mode = ssl.CERT_REQUIRED
                 context.load_verify_locations(wish["authorities"])
-        def listen(port, target):
-            with socket.create_server(("127.0.0.1", port)) as server:
-                while True: threading.Thread(target=serve, args=(server.accept()[0], target), daemon=True).start()
-        for port, target in wish["places"][1:]: threading.Thread(target=listen, args=(port, target), daemon=True).start()
-        listen(*wish["places"][0])
+        def listen(server, target):
+            while True: threading.Thread(target=serve, args=(server.accept()[0], target), daemon=True).start()
+        # The test waits for the last port, so the ports open in order.
+        servers = [(socket.create_server(("127.0.0.1", port)), target) for port, target in wish["places"]]
+        for pair in servers[1:]: threading.Thread(target=listen, args=pair, daemon=True).start()
+        listen(*servers[0])
         """#
 
     private struct BrokerOptions: Encodable {

@@ -100,7 +100,7 @@ import Testing
         "{ cluster: { nodes: [{ host: a }] }, services: { a: systemd } }",
         "{ cluster: { nodes: [{ host: a }] }, services: { a: { start: [] } } }",
         "{ cluster: { nodes: [{ host: a }] }, people: [{ roles: [sre] }] }",
-        "{ cluster: { nodes: [{ host: a }] }, store: {} }",
+        "{ cluster: { nodes: [{ host: a }] }, store: { folder: [] } }",
         "{ cluster: { nodes: [{ host: a }] }, settings: { Settle: 2m } }",
         "{ cluster: { nodes: [{ host: a }] }, settings: { settle: { a: b } } }",
         "{ cluster: { nodes: [{ host: a }] }, clusters: { dr: { place: west } } }",
