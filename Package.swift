@@ -186,6 +186,8 @@ let package = Package(
                 "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
+        module("Runtime/NodeDiscovery", ["CurlTransfer", "KubernetesAPI", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SecretSources", "SelfhealConfiguration", "SystemIO"]),
+        module("Runtime/HealerOperator", ["KubernetesAPI", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SystemIO"]),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
         module(
             "Runtime/SlackApprovals",
@@ -211,15 +213,7 @@ let package = Package(
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
         module("Runtime/PostgresStorage", ["Outbox", "PostgresClient", "RunStorage", "RunVocabulary"]),
         module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "Outbox", "RunStorage", "RunVocabulary"]),
-        module(
-            "Runtime/SelfhealEngine",
-            [
-                "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
-                "HTTPRequests", "HostCommands", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient",
-                "Outbox", "PostgresStorage", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
-                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML",
-                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
-            ]
+        module("Runtime/SelfhealEngine", ["AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations", "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox", "PostgresStorage", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO"]
         ),
         module(
             "Runtime/SelfhealDaemon",
@@ -233,12 +227,11 @@ let package = Package(
 
         // Adapters: everything that touches hosts and outside services.
         wrapper("Adapters/SystemIO", ["CLinux", "RunVocabulary"]),
+        module("Adapters/KubernetesAPI", ["CurlTransfer", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SecretSources", "Subprocess", "SystemIO"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
         wrapper("Adapters/SSHClient", ["CLibssh", "CLinux", "Crypto", "CryptoExtras", "RunVocabulary", "SystemIO"]),
         wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary", "SystemIO"]),
-        module(
-            "Adapters/HTTPRequests",
-            ["CurlTransfer", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SecretSources"]
+        module("Adapters/HTTPRequests", ["CurlTransfer", "KubernetesAPI", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SecretSources"]
         ),
         module("Adapters/Notifications", ["Crypto", "CurlTransfer", "Outbox", "RunPlan", "RunVocabulary"]),
         module("Adapters/OIDCClient", ["CurlTransfer", "JWTKit", "RunVocabulary"]),
@@ -257,22 +250,11 @@ let package = Package(
         wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
         module("Adapters/Probes/ProbeKafka", ["Crypto", "CryptoExtras", "Probes", "RunVocabulary"]),
-        module(
-            "Adapters/Probes/LiveProbes",
-            [
-                "CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "PostgresClient",
-                "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
-                "RunVocabulary", "SSHClient", "SecretSources", "SystemIO",
-            ]
+        module("Adapters/Probes/LiveProbes", ["CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "KubernetesAPI", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO"]
         ),
         wrapper("Adapters/PostgresClient", ["CLibpq", "RunVocabulary"]),
         module("Adapters/Doctor", ["RunVocabulary"]),
-        module(
-            "Adapters/DoctorChecks",
-            [
-                "Doctor", "LiveProbes", "ProbeZooKeeper", "Probes", "RunPlan", "RunVocabulary", "SecretSources",
-                "Subprocess", "SystemPackage",
-            ]
+        module("Adapters/DoctorChecks", ["CurlTransfer", "Doctor", "KubernetesAPI", "LiveProbes", "ProbeZooKeeper", "Probes", "RunPlan", "RunVocabulary", "SecretSources", "Subprocess", "SystemPackage"]
         ),
 
         // Server: the control socket and HTTP.
@@ -289,18 +271,7 @@ let package = Package(
         ),
 
         // CLI: parses arguments and prints results.
-        executable(
-            "CLI/selfheal",
-            [
-                "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
-                "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "HostCommands",
-                "InventoryImport", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "Leadership",
-                "LiveProbes", "Logging", "Monitoring", "Notifications", "Outbox", "Probes", "ProjectFiles", "RunCore",
-                "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
-                "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
-            ]
+        executable("CLI/selfheal", ["ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "HealerOperator", "HostCommands", "InventoryImport", "KeyTables", "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging", "Monitoring", "NodeDiscovery", "Notifications", "Outbox", "Probes", "ProjectFiles", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI"]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
         module("CLI/LabBrokers"),
@@ -408,6 +379,7 @@ let package = Package(
                 "RunbookTesting", "SelfhealConfiguration", "TestSupport", "selfheal",
             ]
         ),
+        tests("KubernetesTests", ["CurlTransfer", "KubernetesAPI", "LabBrokers", "NodeDiscovery", "RunPlan", "RunVocabulary", "SelfhealConfiguration", "TestSupport", "selfheal"]),
         tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
         tests(
             "InventoryImportTests",

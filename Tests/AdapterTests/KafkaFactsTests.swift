@@ -65,6 +65,7 @@ import Testing
                     "under_replicated": .int(1), "offline": .int(0), "at_min_isr": .int(1), "under_min_isr": .int(0),
                     "reassigning": .int(0), "lag_seconds": .int(0), "lag_messages": .int(0), "lag_group": .string(""),
                     "offline_replicas": .int(0), "lagging_replicas": .int(index == 0 ? 1 : 0), "problem": .string(""),
+                    "hosted_replicas": .int(2),
                 ]
             )
             // Every reported fact is a field that expressions can use.

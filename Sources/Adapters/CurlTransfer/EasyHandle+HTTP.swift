@@ -21,8 +21,8 @@ extension EasyHandle {
         if let path = request.unixSocket { self.set(CURLOPT_UNIX_SOCKET_PATH, path) }
         self.trust(request.trustedAuthorities)
         if let identity = request.identity {
-            self.set(CURLOPT_SSLCERT, identity.certificate)
-            self.set(CURLOPT_SSLKEY, identity.key)
+            self.setPEM(identity.certificate, file: CURLOPT_SSLCERT, text: CURLOPT_SSLCERT_BLOB)
+            self.setPEM(identity.key, file: CURLOPT_SSLKEY, text: CURLOPT_SSLKEY_BLOB)
         }
         if let signer = request.s3Signer {
             self.set(CURLOPT_AWS_SIGV4, "aws:amz:\(signer.region):s3")

@@ -118,12 +118,18 @@ extension EasyHandle {
         unsafe self.check(clibcurl_set_list(self.pointer, option, list.pointer))
     }
 
+    /// Sets the option that fits a value, which is the path of a PEM file or, if it has several lines, its text.
+    func setPEM(_ value: String, file: CURLoption, text: CURLoption) {
+        guard value.utf8.contains(UInt8(ascii: "\n")) else { return self.set(file, value) }
+        unsafe self.check(clibcurl_set_blob(self.pointer, text, value, value.utf8.count))
+    }
+
     /// Trusts only the certificate authorities in one file.
     ///
     /// Debian's libcurl would also trust the system directory.
     func trust(_ authorities: String?) {
         guard let authorities else { return }
-        self.set(CURLOPT_CAINFO, authorities)
+        self.setPEM(authorities, file: CURLOPT_CAINFO, text: CURLOPT_CAINFO_BLOB)
         unsafe self.check(clibcurl_set_string(self.pointer, CURLOPT_CAPATH, nil))
     }
 

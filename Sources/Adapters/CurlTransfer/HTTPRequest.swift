@@ -45,9 +45,9 @@ package struct HTTPRequest: Sendable {
     package var unixSocket: String?
     /// Ends the transfer once the connection is open, without the request.
     var isConnectOnly = false
-    /// A PEM file of certificate authorities to trust instead of the system's.
+    /// The certificate authorities to trust instead of the system's: a PEM file, or its text.
     package var trustedAuthorities: String?
-    /// The client certificate to present.
+    /// The client certificate to present: PEM files, or their texts.
     package var identity: TLSConnection.Identity?
     package var proxy: HTTPProxy
     package var s3Signer: S3Signer?

@@ -71,7 +71,7 @@ package final class CurlRequestRunner: RequestRunner {
         var http = Self.http(request, of: act)
         let used: [Secret<String>]
         do {
-            used = try http.apply(self.inventory?.endpoint(for: http.url), secrets: self.secrets)
+            used = try await http.apply(settingsOf: self.inventory, secrets: self.secrets)
         } catch {
             return Self.report(TransferError(.badRequest, error.message), of: act, isRepeated: isRepeated)
         }

@@ -23,14 +23,14 @@ struct Selfheal: AsyncParsableCommand {
                 name: "Daemon",
                 subcommands: [
                     Serve.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self, Notify.self,
-                    ClusterCommand.self,
+                    ClusterCommand.self, KubernetesOperator.self,
                 ]
             ),
             CommandGroup(
                 name: "Setup",
                 subcommands: [
                     Init.self, InventoryCommand.self, ConfigCommand.self, DoctorCommand.self, ProbeCommand.self,
-                    Notify.self, StoreCommand.self,
+                    StoreCommand.self,
                 ]
             ),
             CommandGroup(

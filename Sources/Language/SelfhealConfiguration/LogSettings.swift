@@ -51,7 +51,8 @@ extension LogSettings {
                 "The size at which the file is rotated. Off by default."
             ),
             Key("backup_count", .int(1...100), \Self.backups, "The number of rotated files to keep."),
-        ] + UnsupportedKeys.entries(["audit"])
+            Key("audit", .anything, "Other tools' way to require the audit log: { enabled: true }. Its settings are under 'security.audit'."),
+        ]
     )
 
     private var limitMegabytes: Int? {

@@ -117,11 +117,13 @@ package struct SelfhealConfiguration: Hashable, Settings {
             sink: sink,
             expanded: expansion.expanded,
             directories: layers.directories,
-            channelsLeftOut: loaded.incomplete
+            channelsLeftOut: loaded.incomplete,
+            sources: sources
         )
         var extraction = SecretExtraction(expansion)
         var configuration = reader.configuration(extraction.extract(from: tree))
         configuration?.secrets = extraction.secrets
+        loaded.discovery = configuration.flatMap { Discovery(reader.discoveryRequests.sources, in: $0) }
         loaded.secretSpans = extraction.spans
         configuration?.variables = expansion.variables
         if configuration?.highAvailability.instance == nil {
@@ -258,7 +260,7 @@ extension SelfhealConfiguration {
         Key("services", .services, "The commands behind a runbook's 'service', by service name."),
         Key("roles", .map(.table(.roleTraits)), "The traits of roles that are not built in, by role name."),
         Key("kafka", .table(.kafka), "TLS and SASL for Kafka probes."),
-        Key("kubernetes", .table(.kubernetes), "The API server for Kubernetes probes."),
+        Key("kubernetes", .table(.kubernetes), "The Kubernetes API server, and the credentials for it."),
         Key(
             "endpoints",
             ValueType.list(.table(.endpoint)).with(["maxItems": ConfigurationReader.endpointLimit.settingJSON]),

@@ -6,6 +6,7 @@ import ControlSocket
 import CurlTransfer
 import HTTPRequests
 import HostCommands
+import KubernetesAPI
 package import Leadership
 import LiveProbes
 import Monitoring
@@ -378,6 +379,12 @@ package final class Engine: Sendable {
     ) async throws -> RunOutcome {
         let run = binding.run
         let clusters = RunClusters(of: binding)
+        // A slow connection can delay a command until after a freeze.
+        let objection: @Sendable (Action) -> String? = { act in
+            self.lease?.enforce()
+            let homes = clusters.homes(changedBy: act, in: binding.inventory)
+            return act.effectClass.isMutating ? self.freezes.known.freeze(of: homes)?.refusal : nil
+        }
         let commands = ReceiptCommandRunner(
             client: self.client,
             term: Term(self.store.term),
@@ -385,12 +392,16 @@ package final class Engine: Sendable {
             localDirectory: self.receiptDirectory,
             supervisor: self.supervisor,
             memory: memory,
-            // A slow connection can delay a command until after a freeze.
-            objection: { act in
-                self.lease?.enforce()
-                let homes = clusters.homes(changedBy: act, in: binding.inventory)
-                return act.effectClass.isMutating ? self.freezes.known.freeze(of: homes)?.refusal : nil
-            }
+            objection: objection
+        )
+        let withPods = PodCommands(
+            base: KafkaCommands(base: commands, inventory: binding.inventory),
+            client: binding.inventory.kubernetes.map {
+                KubernetesClient($0, transfer: self.transfer, secrets: self.configuration.secrets)
+            },
+            run: run,
+            store: self.store,
+            objection: objection
         )
         let guardRails = try await self.guardRails(
             for: binding,
@@ -408,7 +419,7 @@ package final class Engine: Sendable {
         let log = log.notifying(notices)
         #endif
         let runners = Self.runners(
-            GuardedCommands(base: KafkaCommands(base: commands, inventory: binding.inventory), guardRails: guardRails),
+            GuardedCommands(base: withPods, guardRails: guardRails),
             GuardedRequests(base: requests, guardRails: guardRails),
             after: isFresh ? nil : try await LostHistory(of: run, in: self.store, receipts: commands)
         )

@@ -19,6 +19,12 @@ static inline CURLcode clibcurl_set_pointer(CURL *easy, CURLoption option, const
     return curl_easy_setopt(easy, option, value);
 }
 
+/// Sets a copy of a text as a blob.
+static inline CURLcode clibcurl_set_blob(CURL *easy, CURLoption option, const char *text, size_t length) {
+    struct curl_blob blob = {(void *)text, length, CURL_BLOB_COPY};
+    return curl_easy_setopt(easy, option, &blob);
+}
+
 static inline CURLcode clibcurl_set_list(CURL *easy, CURLoption option, struct curl_slist *value) {
     return curl_easy_setopt(easy, option, value);
 }

@@ -365,6 +365,12 @@ static const cpages_file files[] = {
 {"runbooks/restart_http_service.yaml", (const unsigned char[]){
 #embed "../../../runbooks/restart_http_service.yaml" suffix(,)
 0}},
+{"runbooks/restart_pod.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/restart_pod.test.yaml" suffix(,)
+0}},
+{"runbooks/restart_pod.yaml", (const unsigned char[]){
+#embed "../../../runbooks/restart_pod.yaml" suffix(,)
+0}},
 {"runbooks/restart_service.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/restart_service.test.yaml" suffix(,)
 0}},
@@ -388,6 +394,12 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/rolling_restart_zookeeper.yaml", (const unsigned char[]){
 #embed "../../../runbooks/rolling_restart_zookeeper.yaml" suffix(,)
+0}},
+{"runbooks/scale_statefulset.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/scale_statefulset.test.yaml" suffix(,)
+0}},
+{"runbooks/scale_statefulset.yaml", (const unsigned char[]){
+#embed "../../../runbooks/scale_statefulset.yaml" suffix(,)
 0}},
 {"runbooks/under_replicated_partitions.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/under_replicated_partitions.test.yaml" suffix(,)

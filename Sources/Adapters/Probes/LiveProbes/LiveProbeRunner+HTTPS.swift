@@ -45,7 +45,7 @@ extension LiveProbeRunner {
         var request = request
         let used: [Secret<String>]
         do {
-            used = try request.apply(inventory.endpoint(for: request.url), secrets: self.secrets)
+            used = try await request.apply(settingsOf: inventory, secrets: self.secrets)
         } catch {
             return ["problem": .string(error.message)]
         }

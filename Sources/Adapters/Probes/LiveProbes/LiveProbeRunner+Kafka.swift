@@ -133,6 +133,7 @@ extension KafkaReport {
         facts["under_min_isr"] = self.underMinISR.map { .int(Int64($0)) }
         facts["reassigning"] = self.reassigning.map { .int(Int64($0)) }
         facts["offline_replicas"] = self.offlineReplicas.map { .int(Int64($0)) }
+        facts["hosted_replicas"] = self.hostedReplicas.map { .int(Int64($0)) }
         facts["lagging_replicas"] = self.laggingReplicas.map { .int(Int64($0)) }
         facts["need_all_replicas"] = self.needAllReplicas.map { .int(Int64($0)) }
         facts["lag_seconds"] = self.lagSeconds.map { .int($0) }

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
+import KubernetesAPI
 import RunPlan
 import RunVocabulary
-import SecretSources
 
 /// Kubernetes pod probes.
 extension LiveProbeRunner {
@@ -26,40 +26,32 @@ extension LiveProbeRunner {
         for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesName.isValid(name) {
             return ["problem": .string("'\(name)' is not a valid Kubernetes name")]
         }
-        var used: [Secret<String>] = []
-        let base: String
-        do throws(ConfiguredSecrets.Missing) {
-            guard let known = Self.base(of: try self.secrets.unlimited.reveal(access.url, used: &used)) else {
-                return ["problem": Self.invalidBase]
-            }
-            base = known
+        let login: KubernetesLogin
+        do {
+            login = try await KubernetesLogin(access, secrets: self.secrets)
         } catch {
             return ["problem": .string(error.message)]
         }
-        let pods = "\(base)/api/v1/namespaces/\(asked.namespace)/pods"
-        let url = asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(Self.escaped(asked["selector"] ?? ""))"
-        var request = HTTPRequest(url: url, headers: [HTTPHeader("Accept", "application/json")])
-        request.responseLimit = Self.podsBodyLimit
-        request.trustedAuthorities = access.authorities
-        if let source = access.token {
-            do throws(SecretReading.Problem) {
-                // Inside a pod, the service account's token file is readable by all users.
-                let token = try SecretReading.read(source, evenIfExposed: true).reveal()
-                used.append(Secret(token))
-                request.headers.append(HTTPHeader("Authorization", "Bearer \(token)"))
-            } catch {
-                return ["problem": .string("the Kubernetes token is unavailable: \(error.message)")]
-            }
-        }
+        let pods = "namespaces/\(asked.namespace)/pods"
+        let path = asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(WebURL.escaped(asked["selector"] ?? ""))"
         let deadline = ContinuousClock.now + timeout.duration
-        var facts = await self.askForJSON(request, in: inventory, timeout) { KubernetesAnswer(asked, $0, $1).facts }
+        var facts = await self.askForJSON(Self.request(path, login), in: inventory, timeout) {
+            KubernetesAnswer(asked, $0, $1).facts
+        }
         if facts["pods"] == .int(0),
-            let problem = await self.doubt(about: asked.namespace, at: base, like: request, in: inventory, by: deadline)
+            let problem = await self.doubt(about: asked.namespace, login, in: inventory, by: deadline)
         {
             facts = facts.filter { ["answered", "latency"].contains($0.key) }
             facts["problem"] = .string(problem)
         }
-        return Self.masking(used, in: facts)
+        return Self.masking(login.secrets, in: facts)
+    }
+
+    private static func request(_ path: String, _ login: KubernetesLogin) -> HTTPRequest {
+        var request = HTTPRequest(url: "", headers: [HTTPHeader("Accept", "application/json")])
+        request.responseLimit = self.podsBodyLimit
+        login.authorize(&request, path: "/api/v1/\(path)")
+        return request
     }
 
     /// The reason why a namespace may not exist; `nil` if it does.
@@ -67,14 +59,12 @@ extension LiveProbeRunner {
     /// The API reports a pod in a mistyped namespace exactly like a deleted pod.
     private func doubt(
         about namespace: String,
-        at base: String,
-        like request: HTTPRequest,
+        _ login: KubernetesLogin,
         in inventory: Inventory,
         by deadline: ContinuousClock.Instant
     ) async -> String? {
         func get(_ path: String) async -> JSON? {
-            var request = request
-            request.url = "\(base)/api/v1/\(path)"
+            let request = Self.request(path, login)
             var answer: JSON?
             _ = await self.askForJSON(request, in: inventory, Milliseconds(deadline - .now)) { _, json in
                 answer = json

@@ -15,7 +15,7 @@ extension LiveProbeRunner {
         guard let base = Self.base(of: asked[required: "url"]) else {
             return ["problem": Self.invalidBase]
         }
-        let url = "\(base)/api/v1/query?query=\(Self.escaped(asked[required: "query"]))&timeout=\(timeout.count)ms"
+        let url = "\(base)/api/v1/query?query=\(WebURL.escaped(asked[required: "query"]))&timeout=\(timeout.count)ms"
         return await self.askForJSON(HTTPRequest(url: url), in: inventory, timeout, PrometheusAnswer.facts)
     }
 
@@ -80,22 +80,6 @@ extension LiveProbeRunner {
         var base = url[...]
         while base.hasSuffix("/") { base = base.dropLast() }
         return String(base)
-    }
-
-    /// Percent-encodes all but the unreserved characters of RFC 3986.
-    static func escaped(_ text: String) -> String {
-        let digits = Array("0123456789ABCDEF".utf8)
-        var bytes: [UInt8] = []
-        for byte in text.utf8 {
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"),
-                UInt8(ascii: "~"):
-                bytes.append(byte)
-            default: bytes += [UInt8(ascii: "%"), digits[Int(byte >> 4)], digits[Int(byte & 15)]]
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 }
 

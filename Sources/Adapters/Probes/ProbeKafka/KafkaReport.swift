@@ -33,6 +33,8 @@ package struct KafkaReport: Hashable, Sendable {
     package var offlineReplicas: Int?
     /// The broker's own replicas that are not in sync although their partition has a leader and is not being reassigned.
     package var laggingReplicas: Int?
+    /// The replicas that are assigned to the broker, including those that a reassignment is adding or removing.
+    package var hostedReplicas: Int?
     /// Replicated partitions whose `min.insync.replicas` is all of their replicas, so that any restart blocks their writes.
     package var needAllReplicas: Int?
     /// The partitions of ``atMinISR`` that have this broker in sync.

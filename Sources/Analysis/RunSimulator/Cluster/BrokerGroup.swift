@@ -158,6 +158,10 @@ struct BrokerGroup: Hashable, Sendable {
 
     // MARK: Replication
 
+    func hostedReplicas(of index: Int) -> Int {
+        self.placements.reduce(0) { $0 + ($1.replicas.contains(index) ? $1.partitions : 0) }
+    }
+
     /// The number of a broker's replicas that the metadata shows out of sync although their partition has a leader.
     func laggingReplicas(of index: Int) -> Int {
         self.placements.enumerated().reduce(0) { sum, entry in

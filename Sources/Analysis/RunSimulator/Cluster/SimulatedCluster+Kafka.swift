@@ -130,6 +130,7 @@ extension SimulatedCluster {
         facts["under_replicated"] = .int(Int64(health.underReplicated))
         facts["offline"] = .int(Int64(health.offline))
         facts["offline_replicas"] = .int(Int64(self.group.offlineReplicas(of: index)))
+        facts["hosted_replicas"] = .int(Int64(self.group.hostedReplicas(of: index)))
         facts["lagging_replicas"] = .int(Int64(self.group.laggingReplicas(of: index)))
         let hasQuorum = self.missingQuorum == nil
         // Without ZooKeeper the controller stops answering about reassignments as soon as a broker dies.

@@ -164,6 +164,7 @@ extension ClusterModel {
                 && inSync.contains { partition.isListed($0, clusterState) }
         }
         facts["lagging_replicas"] = .int(Int64(lagging))
+        facts["hosted_replicas"] = .int(Int64(self.partitions.count { $0.replicas.contains(broker) }))
         let hasQuorum = self.hasLeaders(clusterState)
         if hasQuorum
             || self.usesZooKeeper && site.allSatisfy({ !clusterState[$0].isListed || clusterState[$0].isReachable })

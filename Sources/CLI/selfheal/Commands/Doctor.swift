@@ -72,7 +72,8 @@ struct DoctorCommand: AsyncParsableCommand {
         let freeze = await StoreState(configuration: configuration).freeze()
         async let pendingIDs = self.clusterIDs(in: clusters)
         async let complete = ChannelFacts.checking(configuration, within: self.timeout.length.duration)
-        let hosts = try await self.hosts(clusters.flatMap(\.inventory.nodes), configuration)
+        let nodes = clusters.flatMap(\.inventory.nodes).filter { $0.pod == nil || $0.ssh != nil }
+        let hosts = try await self.hosts(nodes, configuration)
         let clusterIDs = await pendingIDs
         let others = incomplete.map { ChannelFacts(name: $0.name, kind: $0.kind, missing: $0.missing) }
         var examination = DoctorReport(
@@ -91,6 +92,7 @@ struct DoctorCommand: AsyncParsableCommand {
         let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
         let limit = min(self.timeout.length, .seconds(15))
         for cluster in clusters {
+            examination.prerequisites += await PodCheck.findings(in: cluster.inventory, secrets: cluster.secrets)
             let trial = WatchedRunbookChecks(configuration: cluster, unreachable: unreachable, timeout: limit)
             examination.prerequisites += try await trial.findings()
         }

@@ -57,6 +57,8 @@ struct Serve: AsyncParsableCommand {
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())
         let signals = DaemonSignals(manager: manager, log: log) { files.requestReload() }
         defer { withExtendedLifetime(signals) {} }
+        let discovering = Task { await files.keepDiscovering() }
+        defer { discovering.cancel() }
         let followerLogger = Logger(clock: SystemWallClock()) { log.add($0) }
         let engine: Engine
         do {
@@ -98,7 +100,8 @@ struct Serve: AsyncParsableCommand {
                         return loaded
                     },
                     adopted: { target.adopt(self.logging($0)) },
-                    backups: files.backupInputs
+                    backups: files.backupInputs,
+                    discoveryProblems: { files.discoveryProblems }
                 ),
                 giveUp: { reason in
                     if engine.hasLostSharedStore {

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import Glibc
+import NodeDiscovery
 import ProjectFiles
 import RunVocabulary
 import RunbookSource
@@ -44,10 +45,11 @@ struct ConfigurationLayersOption: ParsableArguments {
 /// The `--config` option, for every command that needs the cluster.
 struct ConfigurationOption: ParsableArguments {
     static let defaultPath = "selfheal.yaml"
+    static let discovery = NodeDiscovery()
 
     @Option(
         name: .customLong("config"),
-        help: "The configuration file. Overrides SELFHEAL_CONFIG. (default: \(ConfigurationOption.defaultPath))"
+        help: "The configuration file. Overrides SELFHEAL_CONFIG and CONFIG_PATH. (default: \(ConfigurationOption.defaultPath))"
     )
     var path: String?
 
@@ -55,11 +57,17 @@ struct ConfigurationOption: ParsableArguments {
 
     /// Whether the user named a file, as opposed to using the default path.
     var isNamed: Bool {
-        self.path != nil || Environment["SELFHEAL_CONFIG"] != nil
+        self.namedPath != nil
+    }
+
+    private var namedPath: String? {
+        // Other programs use CONFIG_PATH too, so it must not hide the file that earlier versions found.
+        let fallback = TextFile.exists(Self.defaultPath) ? nil : Environment["CONFIG_PATH"]
+        return self.path ?? Environment["SELFHEAL_CONFIG"] ?? fallback
     }
 
     var resolvedPath: String {
-        self.path ?? Environment["SELFHEAL_CONFIG"] ?? Self.defaultPath
+        self.namedPath ?? Self.defaultPath
     }
 
     /// Loads the configuration, or prints its diagnostics to standard error and exits with status 1 or 2.
@@ -76,7 +84,7 @@ struct ConfigurationOption: ParsableArguments {
     /// Loads the configuration for voting and settling, which need the users and the store but none of the daemon's
     /// secrets.
     func loadForOperator() throws -> SelfhealConfiguration {
-        let loaded = try self.loadFiles(leavingOutIncompleteChannels: true)
+        let loaded = try self.loadFiles(leavingOutIncompleteChannels: true, needsCurrentNodes: false)
         if let partial = loaded.partial, loaded.configuration == nil,
             loaded.diagnostics.allSatisfy({ $0.severity != .error || loaded.isAboutMissingValue($0) }),
             StoreState(configuration: partial).engine != nil
@@ -93,7 +101,7 @@ struct ConfigurationOption: ParsableArguments {
     ///
     /// An emergency freeze must work even if the file has a misspelled key.
     func loadForStore() throws -> SelfhealConfiguration {
-        let loaded = try self.loadFiles(leavingOutIncompleteChannels: true)
+        let loaded = try self.loadFiles(leavingOutIncompleteChannels: true, needsCurrentNodes: false)
         guard loaded.configuration == nil else {
             return try self.report(loaded).configuration
         }
@@ -134,18 +142,31 @@ struct ConfigurationOption: ParsableArguments {
     /// Exits with status 2 if there is no file.
     func loadFiles(
         leavingOutIncompleteChannels: Bool = false,
-        environment: String? = nil
+        environment: String? = nil,
+        needsCurrentNodes: Bool = true
     ) throws -> LoadedConfiguration {
         var sources = self.layers.sources
         sources.overlay = environment ?? sources.overlay
         switch TextFile.read(self.resolvedPath) {
         case .success(let bytes):
-            return SelfhealConfiguration.load(
-                YAMLDocument.parse(path: self.resolvedPath, bytes: bytes, features: .configuration),
-                from: sources,
-                baseDirectory: TextFile.directory(of: self.resolvedPath),
-                leavingOutIncompleteChannels: leavingOutIncompleteChannels
-            )
+            let document = YAMLDocument.parse(path: self.resolvedPath, bytes: bytes, features: .configuration)
+            func load() -> LoadedConfiguration {
+                SelfhealConfiguration.load(
+                    document,
+                    from: sources,
+                    baseDirectory: TextFile.directory(of: self.resolvedPath),
+                    leavingOutIncompleteChannels: leavingOutIncompleteChannels
+                )
+            }
+            let loaded = load()
+            guard let discovery = loaded.discovery else {
+                return loaded
+            }
+            sources.discovered = Self.discovery.nodes(of: discovery, prefersRemembered: !needsCurrentNodes)
+            for problem in Self.discovery.problems(of: discovery) {
+                Terminal.printMessage("warning: \(problem)")
+            }
+            return load()
         case .failure(let problem):
             Terminal.printMessage("the configuration '\(self.resolvedPath)' cannot be read: \(problem.reason)")
             Terminal.printMessage("help: pass one with --config, or create one with 'selfheal init'")

@@ -4,6 +4,7 @@
 import ArgumentParser
 import Glibc
 import Monitoring
+import NodeDiscovery
 import ProjectFiles
 import RunPlan
 import RunVocabulary
@@ -21,6 +22,7 @@ final class ServiceFiles: Sendable {
         var runbooks: [String] = []
         /// The configuration that was last loaded without errors, and the files that it was read from.
         var loaded: (configuration: SelfhealConfiguration, sources: [String])?
+        var discovery: Discovery?
         var requests = 0
         /// Whether monitoring has started.
         ///
@@ -62,6 +64,19 @@ final class ServiceFiles: Sendable {
         self.found.withLock { $0.requests += 1 }
     }
 
+    /// Keeps asking the sources of discovered nodes, and requests a reload when their answers change.
+    func keepDiscovering() async {
+        while (try? await Task.sleep(for: .seconds(1), clock: .continuous)) != nil {
+            if let discovery = self.found.withLock({ $0.discovery }), await ConfigurationOption.discovery.refresh(discovery) {
+                self.requestReload()
+            }
+        }
+    }
+
+    var discoveryProblems: [String] {
+        self.found.withLock { $0.discovery }.map(ConfigurationOption.discovery.problems) ?? []
+    }
+
     /// A fingerprint that changes when a file changes or a reload is requested.
     var state: String {
         let found = self.found.withLock { $0 }
@@ -89,7 +104,11 @@ final class ServiceFiles: Sendable {
     /// In both cases, the files that it names become the watched files.
     func loadConfiguration() throws -> SelfhealConfiguration {
         let loaded = try self.configuration.loadFiles()
-        self.found.withLock { $0.configuration = loaded.watchedFiles }
+        self.found.withLock { found in
+            found.configuration = loaded.watchedFiles
+            // An invalid file leaves the previous configuration in use.
+            found.discovery = loaded.configuration == nil ? found.discovery : loaded.discovery
+        }
         let configuration = try self.configuration.report(loaded).configuration
         try BackupCommand.checkSchedule(configuration.backup)
         self.found.withLock { $0.loaded = (configuration, loaded.files.map(\.path)) }

@@ -11,10 +11,9 @@ extension Action {
         guard case .arguments(let words) = self.command, let node = self.target.flatMap({ inventory[$0] }) else {
             return []
         }
-        return (node.services + inventory.services).flatMap { service in
-            ServiceVerb.allCases.filter { inventory.command(of: service.name, $0, on: node) == words }.map {
-                (service.name, $0)
-            }
+        let ofPod = node.pod == nil ? [] : inventory.traits(of: node).compactMap(\.service)
+        return (ofPod + (node.services + inventory.services).map(\.name)).flatMap { name in
+            ServiceVerb.allCases.filter { inventory.command(of: name, $0, on: node) == words }.map { (name, $0) }
         }
     }
 

@@ -67,8 +67,11 @@ package struct Inventory: Hashable, Sendable, Codable {
         return low < self.nodes.count && self.nodes[low].name == name ? low : nil
     }
 
-    /// Returns the command for a service verb on a node: the node's own, or else the inventory's default.
+    /// Returns the command for a service verb on a node: its pod's, its own, or else the inventory's default.
     package func command(of service: String, _ verb: ServiceVerb, on node: Node) -> [String]? {
+        if let pod = self.pod(running: service, on: node) {
+            return pod.command(verb)
+        }
         let candidates = node.services + self.services
         if let found = candidates.first(where: { $0.name == service }) {
             return found.commands[verb.rawValue]
@@ -128,6 +131,8 @@ package struct Node: Hashable, Sendable, Codable {
     package var monitors: [NodeMonitor]?
     /// The ``Inventory/home`` of its cluster.
     package var cluster: String?
+    /// The pod that the node runs in, if its service is controlled through Kubernetes.
+    package var pod: PodName?
 
     package init(name: NodeName, host: String, roles: [String]) {
         self.name = name
@@ -163,6 +168,7 @@ package struct Node: Hashable, Sendable, Codable {
         case monitor = "monitor"
         case monitors = "monitors"
         case cluster = "cluster"
+        case pod = "pod"
     }
 }
 

@@ -11,7 +11,7 @@ enum ProbeFieldRules {
     private static let kafka: [KafkaProbeSpec: [String]] = [
         .replication: [
             "under_replicated", "offline", "at_min_isr", "under_min_isr", "reassigning", "offline_replicas",
-            "lagging_replicas",
+            "lagging_replicas", "hosted_replicas",
         ],
         .minISR: ["need_all_replicas"],
         .lag: ["lag_seconds", "lag_messages", "lag_group"],

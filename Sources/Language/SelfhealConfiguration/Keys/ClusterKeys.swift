@@ -28,7 +28,9 @@ extension KeyTable {
         "node",
         [
             Key("name", .identifier, aliases: ["node_id"], "The node's name. Defaults to its host."),
-            Key("host", .text, required: true, "The host name or address, without a port."),
+            Key("host", .text, "The host name or address, without a port."),
+            Key("pod", .text, "The node's Kubernetes pod, as NAMESPACE/NAME. Restarting its service evicts the pod."),
+            Key("discover", .table(.discovery), "A source of nodes, each of which gets the other keys of this entry."),
             Key("port", .port, "The port of the node's service. Its name and default depend on the node's list."),
             Key("jmx_port", .port, "The port named 'jmx'."),
             Key(
@@ -53,7 +55,8 @@ extension KeyTable {
                 aliases: ["methods"],
                 "The monitors of this node, in place of those under 'monitoring'. [] turns monitoring off."
             ),
-        ]
+        ],
+        rules: [.exactlyOne(of: ["host", "discover"])]
     )
 
     static let otherCluster = KeyTable(

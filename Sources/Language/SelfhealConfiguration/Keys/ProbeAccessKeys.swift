@@ -53,14 +53,18 @@ extension KeyTable {
     static let kubernetes = KeyTable(
         "kubernetes",
         [
-            Key("url", .text, required: true, "The URL of the API server, such as https://10.96.0.1:443."),
+            Key("in_cluster", .flag, default: false, "Whether to use the service account of Selfheal's own pod."),
+            Key("kubeconfig", .path, "A kubeconfig file. It is read for each request."),
+            Key("context", .text, "The kubeconfig's context. Defaults to its current one."),
+            Key("url", .text, "The URL of the API server, such as https://10.96.0.1:443."),
             Key(
                 "token",
                 .text,
-                "The token of a service account that can read pods: ${NAME} or ${file:PATH}. It is read for each probe."
+                "The token of a service account: ${NAME} or ${file:PATH}. It is read for each request."
             ),
             .caFile,
-        ]
+        ],
+        rules: [.atLeastOne(["in_cluster", "kubeconfig", "url"]), .key("context", needs: "kubeconfig")]
     )
 
     static let endpoint = KeyTable(

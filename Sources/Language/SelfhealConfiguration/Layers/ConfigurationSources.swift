@@ -30,6 +30,8 @@ package struct ConfigurationSources: Sendable {
     package var settings: [String]
     /// Reads a file that another one names.
     package var read: Reader
+    /// The nodes that each source of discovery has reported, by ``DiscoverySource/name``.
+    package var discovered: [String: [DiscoveredNode]] = [:]
 
     package init(
         environment: [String: String],
@@ -52,6 +54,8 @@ package struct LoadedConfiguration: Sendable {
     package var partial: SelfhealConfiguration?
     /// The runbooks and zones that maintenance windows name, with their positions.
     package var windowNames = WindowNames()
+    /// The sources of nodes that the configuration names, even if it has errors, which missing nodes can cause.
+    package var discovery: Discovery?
     /// The channels that were omitted, if that was requested.
     package var incomplete: [IncompleteChannel] = []
     /// The diagnostics of all files, sorted by file and position.

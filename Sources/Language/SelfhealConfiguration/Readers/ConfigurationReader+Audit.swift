@@ -33,6 +33,19 @@ extension ConfigurationReader {
         }
         return settings
     }
+
+    /// Reads `logging.audit`, with which other tools' files require an audit log.
+    func auditSwitch(_ root: inout MappingReader, _ settings: AuditSettings) {
+        root.section("logging") { logging, _ in
+            guard let pair = logging.pair("audit") else {
+                return
+            }
+            let isOnlySwitch = pair.value.mapping?.count == 1 && pair.value["enabled"]?.scalar?.text == "true"
+            if !isOnlySwitch || !settings.isEnabled {
+                self.skip(["audit"], &logging)
+            }
+        }
+    }
 }
 
 extension KeyTable {

@@ -32,7 +32,8 @@ extension ConfigurationReader {
         let entries = pairs.compactMap { self.entry($0.name, $0.value, access) }
         let services = root.named("services", "a mapping of services to commands")?.compactMap(self.service) ?? []
         let kafka = root.take("kafka").flatMap(self.kafka)
-        let kubernetes = root.take("kubernetes").flatMap(self.kubernetes)
+        let hasPods = ([main] + entries.map(\.inventory)).contains { $0?.nodes.contains { $0.pod != nil } ?? false }
+        let kubernetes = root.take("kubernetes").flatMap(self.kubernetes) ?? (hasPods ? .inCluster : nil)
         let endpoints = self.endpoints(&root)
         guard let main else {
             return nil

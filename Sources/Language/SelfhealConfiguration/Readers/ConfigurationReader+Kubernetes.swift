@@ -14,11 +14,27 @@ extension ConfigurationReader {
             return nil
         }
         defer { reader.finish() }
-        let url = reader.requiredText("url", because: "add the address of the API server: url: https://10.96.0.1:443")
         let token = reader.text("token")
         let source = token.flatMap { self.secretSource($0, "a token") }
         let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
-        guard let url else {
+        if let kubeconfig = reader.text("kubeconfig") {
+            for pair in reader.pairs(of: ["url", "in_cluster", "token", "ca_file"]) {
+                self.sink.report(.sameMeaning(pair.key.text, "kubeconfig", at: pair.key.span, first: kubeconfig.span))
+            }
+            return KubernetesAccess(kubeconfig: self.directories.resolve(kubeconfig), context: reader.text("context")?.value)
+        }
+        if let span = reader.keySpan("context") {
+            self.sink.report(.lacking("'kubeconfig'", for: Spanned("context", at: span), help: "name the file that has it"))
+        }
+        if reader.flag("in_cluster") {
+            if let url = reader.text("url"), let span = reader.keySpan("in_cluster") {
+                self.sink.report(.sameMeaning("url", "in_cluster", at: url.span, first: span))
+            }
+            let usual = KubernetesAccess.inCluster
+            return KubernetesAccess(url: usual.url, token: source ?? usual.token, authorities: authorities ?? usual.authorities)
+        }
+        let help = "add 'in_cluster: true', 'kubeconfig: PATH', or the API server's address: url: https://10.96.0.1:443"
+        guard let url = reader.requiredText("url", because: help) else {
             return nil
         }
         guard let scheme = ["https://", "http://"].first(where: { url.value.hasPrefix($0) }),
@@ -39,12 +55,26 @@ extension ConfigurationReader {
         return host == "localhost" || host == "::1" || host == "[::1]" || host.hasPrefix("127.")
     }
 
-    /// Returns the pod for a Kubernetes DNS name such as `kafka-0.kafka-headless.kafka.svc.cluster.local`.
-    static func pod(behind host: String) -> (name: String, namespace: String)? {
-        let parts = host.split(separator: ".").map(String.init)
-        guard parts.count > 3, parts[3] == "svc" else {
-            return nil
+    /// Reads a node's `pod`. A node without SSH access is also a pod if its host is a pod's DNS name.
+    func readPod(_ reader: MappingReader, of node: inout Node) {
+        if let text = reader.text("pod") {
+            node.pod = PodName(text: text.value)
+            if node.pod == nil {
+                self.sink.report(.badPod(text.value, at: text.span))
+            }
+        } else if node.ssh == nil {
+            node.pod = PodName(host: node.host)
         }
-        return (parts[0], parts[2])
+        if let pod = node.pod {
+            node.labels[PodName.label] = pod.description
+        }
+    }
+}
+
+extension Diagnostic {
+    fileprivate static func badPod(_ text: String, at span: SourceSpan) -> Self {
+        var diagnostic = self.badConfiguredName(text, what: "pod", at: span)
+        diagnostic.help = "write NAMESPACE/NAME, such as kafka/kafka-0"
+        return diagnostic
     }
 }

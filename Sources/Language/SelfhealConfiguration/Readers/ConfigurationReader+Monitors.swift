@@ -296,7 +296,7 @@ extension MonitorWord {
             let uptime = ["port": "jolokia", "mbean": "java.lang:type=Runtime", "attribute": "Uptime"]
             return Self.monitor(.jmx, uptime, healthy: Expression(healthy, place: Self.nowhere))
         case .kubernetes:
-            guard inventory.kubernetes != nil, let pod = ConfigurationReader.pod(behind: node.host) else {
+            guard inventory.kubernetes != nil, let pod = node.pod ?? PodName(host: node.host) else {
                 return nil
             }
             return Self.monitor(.kubernetes, ["namespace": pod.namespace, "pod": pod.name])
@@ -325,7 +325,7 @@ extension MonitorWord {
         case .jmx:
             "it needs Jolokia over HTTP: ports: { jolokia: 8778 }; 'jmx_port' uses RMI, which is not supported"
         case .kubernetes:
-            "it needs 'kubernetes: { url: … }' and nodes whose host is POD.SERVICE.NAMESPACE.svc"
+            "it needs nodes with a 'pod', or whose host is POD.SERVICE.NAMESPACE.svc"
         }
     }
 }

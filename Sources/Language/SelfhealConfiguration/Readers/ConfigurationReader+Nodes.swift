@@ -68,7 +68,7 @@ extension ConfigurationReader {
         let chroot = self.zookeeperChroot(&reader)
         var placed: [PlacedNode] = []
         for list in NodeList.all {
-            let elements = reader.elements(list.key, "a list of nodes") ?? []
+            let elements = (reader.elements(list.key, "a list of nodes") ?? []).flatMap(self.expandingDiscovery)
             let nodes = elements.compactMap { self.node($0, of: list, access) }
             let voters = nodes.count { $0.node.isVoter }
             // An unreadable node may be the one that makes the count odd.
@@ -81,7 +81,7 @@ extension ConfigurationReader {
         reader.finish()
         // Local commands and requests need no nodes, but an empty list of brokers or members is a mistake.
         let expectsNodes = NodeList.all.contains { $0.role != nil && node[$0.key] != nil }
-        if placed.isEmpty, expectsNodes, !self.sink.diagnostics.hasErrors {
+        if placed.isEmpty, expectsNodes, !self.sink.diagnostics.hasErrors, self.discoveryRequests.sources.isEmpty {
             self.sink.report(.noNodes(at: reader.span, help: Self.nodesHelp))
         }
         self.checkNodesAreDistinct(placed)
@@ -141,6 +141,7 @@ extension ConfigurationReader {
             roles: placed.node.roles,
             access
         )
+        self.readPod(reader, of: &placed.node)
         return placed
     }
 

@@ -26,12 +26,30 @@ extension ConfigurationReader {
             if let delay = recovery.int("initial_delay_seconds") {
                 site.watch.minCooldown = .seconds(Int64(delay.value))
             }
-            for action in recovery.texts("actions") ?? [] {
-                self.expect(action.value, isWatched: true, for: Spanned("actions", at: action.span), site)
-            }
+            self.adopt(recovery.texts("actions") ?? [], &site)
             self.cascade(&recovery, &site)
             self.quorumLoss(&recovery, site)
             self.loadSensitiveRecovery(&recovery, &load)
+        }
+    }
+
+    /// Gives the daemon the built-in runbooks that `actions` names, unless it has a runbook of that name already.
+    private func adopt(_ actions: [Spanned<String>], _ site: inout SelfhealConfiguration) {
+        let missing = actions.filter { !site.watches($0.value) }
+        for action in missing {
+            let path = Spanned(BuiltinPath.prefix + action.value, at: action.span)
+            let root = (try? self.sources.read(path.value).get()).flatMap { YAMLDocument.parse(path: path.value, bytes: $0).root }
+            // An unknown name is reported with the other watched runbooks that cannot be read.
+            if root == nil || root?["triggers"] != nil {
+                site.watchedRunbooks.append(path)
+            } else if !site.manualRunbooks.contains(where: { $0.value == path.value }) {
+                site.manualRunbooks.append(path)
+            }
+        }
+        // The built-in runbooks notify this channel.
+        if !missing.isEmpty, site.channels.count == 1, var channel = site.channels.first, channel.name != "oncall" {
+            channel.name = "oncall"
+            site.channels.append(channel)
         }
     }
 

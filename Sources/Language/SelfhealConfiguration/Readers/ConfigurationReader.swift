@@ -16,6 +16,8 @@ struct ConfigurationReader {
     let directories: LocalDirectories
     /// The channels that are in the file but were removed from the tree.
     let channelsLeftOut: [IncompleteChannel]
+    let sources: ConfigurationSources
+    let discoveryRequests = DiscoveryRequests()
     /// The nodes' requested jump hosts, collected until all hosts are known.
     let wanted = JumpRequests()
     let knownNodes = KnownNodes()
@@ -71,9 +73,9 @@ struct ConfigurationReader {
         cluster?.vantage = vantage
         let all = self.withRoles(reader, cluster ?? site.inventory, monitoring.monitors, site.watch)
         site.clusters = self.distribute(all, over: clusters ?? [site.inventory])
-        reader.section("logging") { section, _ in self.skip(["audit"], &section) }
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site, channels: names)
+        self.auditSwitch(&reader, site.audit)
         self.requireRecipients(root, site)
         self.escalation(root["notifications"], &site)
         self.metrics(&reader, &site.http)
@@ -97,7 +99,8 @@ struct ConfigurationReader {
     /// Checks the broker count of a production cluster, including brokers that could not be read.
     private func checkThatProductionHasBrokers(_ cluster: YAMLNode?, _ environment: Spanned<String>?) {
         guard let environment, environment.value == "production", let pair = cluster?.pair("kafka_brokers"),
-            let brokers = pair.value.sequence, brokers.count < Self.brokersInProduction
+            let brokers = pair.value.sequence, brokers.count < Self.brokersInProduction,
+            !brokers.contains(where: { $0["discover"] != nil })
         else {
             return
         }

@@ -80,14 +80,20 @@ package struct Daemon: Sendable {
         package var adopted: @Sendable (SelfhealConfiguration) -> Void
         /// Without them the daemon creates no backups.
         package var backups: BackupInputs?
+        /// Returns the current failures of node discovery.
+        ///
+        /// It must not block.
+        package var discoveryProblems: @Sendable () -> [String]
 
         package init(
             loaded: String? = nil,
             state: @escaping @Sendable () -> String,
             load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Runbook]),
             adopted: @escaping @Sendable (SelfhealConfiguration) -> Void = { _ in },
-            backups: BackupInputs? = nil
+            backups: BackupInputs? = nil,
+            discoveryProblems: @escaping @Sendable () -> [String] = { [] }
         ) {
+            self.discoveryProblems = discoveryProblems
             self.backups = backups
             self.loaded = loaded
             self.state = state
@@ -332,12 +338,14 @@ package struct Daemon: Sendable {
         var files = FileState(self.dependencies.source.map { $0.loaded ?? $0.state() } ?? "")
         var marks = monitors.map { _ in MonitorCheckpoint() }
         var knownOffset = Milliseconds.zero
+        var isDiscoveryFailing = false
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(500), clock: .continuous)
             if let source = self.dependencies.source, files.hasSettled(source.state()) {
                 await self.reload()
                 files.adopt(source.state())
             }
+            await self.reportDiscovery(wasFailing: &isDiscoveryFailing)
             let offset = self.engine.clock.offset
             let wasSet = abs(offset.count - knownOffset.count) > Self.minClockJump.count
             knownOffset = wasSet ? offset : knownOffset

@@ -187,7 +187,7 @@ package struct Preflight {
 
     private func problems(with probe: ProbeSpecification, _ step: PlanPreview.Step) -> [Problem] {
         if probe.descriptor == .kubernetes, self.binding.inventory.kubernetes == nil {
-            let help = "write 'kubernetes: { url: …, token: \"${file:…}\" }' there"
+            let help = "write 'kubernetes: { in_cluster: true }' or 'kubernetes: { kubeconfig: PATH }' there"
             return [Problem("the address of the Kubernetes API is not configured", help)]
         }
         guard let port = probe.port else {
@@ -205,9 +205,15 @@ package struct Preflight {
     }
 
     private func problems(with action: RunAction, _ step: PlanPreview.Step) -> [Problem] {
+        func isPod(_ node: Node) -> Bool {
+            guard case .service(let name, _) = action.command else {
+                return false
+            }
+            return self.binding.inventory.pod(running: name, on: node) != nil
+        }
         var problems = self.problems(
             on: step,
-            where: { $0.ssh == nil },
+            where: { $0.ssh == nil && !isPod($0) },
             { "commands cannot be sent to \($0): SSH access is not configured" },
             "add 'ssh:' with a user, a key and a pinned host key"
         )
@@ -220,7 +226,9 @@ package struct Preflight {
                 on: step,
                 where: { self.binding.inventory.command(of: name, verb, on: $0) == nil },
                 { "there is no command to \(verb.rawValue) '\(name)' on \($0)" },
-                "define the service in the configuration; \(known)",
+                nodes.contains(where: isPod)
+                    ? "a pod can be started and restarted, but not stopped"
+                    : "define the service in the configuration; \(known)",
                 word: name
             )
         }

@@ -78,6 +78,13 @@ enum StateKeys {
         StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run.text) + place, prefix: "receipts"))
     }
 
+    /// The digest keeps the key short, so that it is pruned with the run.
+    static func eviction(of pod: PodName, in step: StepKey, of run: RunID) -> StateKey<EvictionRecord> {
+        let digest = "\(ContentDigest(of: Array("\(step.text) \(pod)".utf8)))".suffix(32)
+        let name = StoreSetting.prefix(ofRun: run.text) + "(eviction \(digest))"
+        return StateKey(json: self.shortened(name, prefix: "eviction"))
+    }
+
     private static func shortened(_ name: String, prefix: String) -> String {
         name.utf8.count > JournalLimits.identifierBytes ? "\(prefix) \(ContentDigest(of: Array(name.utf8)))" : name
     }

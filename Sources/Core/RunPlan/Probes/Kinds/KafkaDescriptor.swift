@@ -27,6 +27,7 @@ extension ProbeDescriptor {
             ProbeField("synced_voters", .int, "The KRaft voters that are in sync, including the leader."),
             ProbeField("offline_replicas", .int, "This broker's replicas in a failed log directory."),
             ProbeField("lagging_replicas", .int, "This broker's replicas that are out of sync."),
+            ProbeField("hosted_replicas", .int, "The replicas that are assigned to this broker."),
             ProbeField("need_all_replicas", .int, "Partitions whose min.insync.replicas is all of their replicas."),
             .latency, .problem,
         ],

@@ -1,0 +1,49 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+package import Doctor
+import KubernetesAPI
+package import RunPlan
+import RunVocabulary
+
+/// Checks that the pods of the inventory exist and can be restarted.
+package enum PodCheck {
+    package static func findings(in inventory: Inventory, secrets: ConfiguredSecrets) async -> [Finding] {
+        guard let access = inventory.kubernetes else {
+            return []
+        }
+        let transfer = CurlTransfer()
+        let client = KubernetesClient(access, transfer: transfer, secrets: secrets)
+        var findings: [Finding] = []
+        do {
+            for node in inventory.nodes {
+                if let pod = node.pod {
+                    findings.append(try await self.finding(about: pod, of: node.name.text, client))
+                }
+            }
+        } catch {
+            findings.append(Finding("kubernetes", .wrong, message: error.message))
+        }
+        await transfer.shutdown()
+        return findings
+    }
+
+    private static func finding(
+        about pod: PodName,
+        of node: String,
+        _ client: KubernetesClient
+    ) async throws(KubernetesError) -> Finding {
+        guard let state = try await client.state(of: pod) else {
+            return Finding(node, .wrong, "the pod \(pod) does not exist", remedy: "correct the node's 'pod' or 'host'")
+        }
+        guard state.hasController else {
+            return Finding(node, .wrong, "no controller would replace the pod \(pod)", remedy: "run it in a StatefulSet")
+        }
+        guard try await client.mayEvict(pod) else {
+            let remedy = "allow the account to 'create' pods/eviction in the namespace '\(pod.namespace)'"
+            return Finding(node, .wrong, "the pod \(pod) may not be evicted", remedy: remedy)
+        }
+        return Finding(node, .fine, "the pod \(pod) can be restarted")
+    }
+}

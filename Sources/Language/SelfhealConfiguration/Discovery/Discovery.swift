@@ -1,0 +1,82 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// A place from which nodes are discovered.
+package struct DiscoverySource: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
+        /// Without `usesIP`, a pod that has a DNS name is reached by it.
+        case kubernetes(namespace: String, selector: String, usesIP: Bool)
+        case consul(service: String, tag: String?)
+        /// A target file of Prometheus.
+        case file(path: String)
+    }
+
+    package let kind: Kind
+    package let interval: Milliseconds
+    /// How long a node stays in the inventory after the source has stopped listing it.
+    package let keepMissing: Milliseconds
+
+    /// Identifies the source in messages and among the remembered answers.
+    package var name: String {
+        switch self.kind {
+        case .kubernetes(let namespace, let selector, let usesIP):
+            "the pods '\(selector)' in '\(namespace)'\(usesIP ? " by IP address" : "")"
+        case .consul(let service, let tag): "the Consul service '\(service)'\(tag.map { " with the tag '\($0)'" } ?? "")"
+        case .file(let path): "the file '\(path)'"
+        }
+    }
+}
+
+/// A node as its source has reported it.
+package struct DiscoveredNode: Hashable, Sendable, Codable {
+    package var name: String
+    /// Empty for a pod that has no address yet.
+    package var host: String
+    package var port: Int?
+    package var pod: PodName?
+    package var labels: [String: String]
+    /// The time at which the source first left it out, or `nil` while it is listed.
+    package var missingSince: Instant?
+
+    package init(name: String, host: String, port: Int? = nil, pod: PodName? = nil, labels: [String: String] = [:]) {
+        self.name = name
+        self.host = host
+        self.port = port
+        self.pod = pod
+        self.labels = labels
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case host = "host"
+        case port = "port"
+        case pod = "pod"
+        case labels = "labels"
+        case missingSince = "missingSince"
+    }
+}
+
+/// The sources of a configuration, with everything that is needed to ask them.
+package struct Discovery: Hashable, Sendable {
+    package let sources: [DiscoverySource]
+    package let kubernetes: KubernetesAccess
+    package let consul: ConsulSettings?
+    package let secrets: ConfiguredSecrets
+    /// The file in which the daemon keeps the last good answers.
+    package let path: String
+
+    /// Fails if there are no sources.
+    init?(_ sources: [DiscoverySource], in configuration: SelfhealConfiguration) {
+        guard !sources.isEmpty else {
+            return nil
+        }
+        self.sources = sources
+        self.kubernetes = configuration.inventory.kubernetes ?? .inCluster
+        self.consul = configuration.consul
+        self.secrets = configuration.secrets
+        self.path = "\(configuration.storeDirectory)/discovered.json"
+    }
+}

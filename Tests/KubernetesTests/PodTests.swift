@@ -1,0 +1,159 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import LabBrokers
+import TestSupport
+import Testing
+
+extension OnKubernetes {
+    /// Restarts and scales real StatefulSets. Scripted brokers answer for their pods.
+    @Suite struct PodTests {
+        private static func runbook(_ verb: String = "restart") -> String {
+            """
+            runbook: one
+            targets: { brokers: { role: kafka_broker } }
+            steps:
+              - id: act
+                run: { targets: "[brokers[0]]", service: kafka, do: \(verb) }
+                timeout: 2m
+            """
+        }
+
+        private static func brokers(_ count: Int32 = 3) throws -> ScriptedBroker {
+            var cluster = ScriptedCluster(alive: Array(1...count), controller: 1)
+            cluster.topics["orders"] = [.init(leader: 1, replicas: [1, 2, 3])]
+            cluster.minInSync["orders"] = 2
+            return try ScriptedBroker(cluster, brokers: Array(1...count))
+        }
+
+        @Test func `the shipped rolling restart replaces each pod once, under a budget`() async throws {
+            let (namespace, brokers) = (try await Namespace("rolling"), try Self.brokers())
+            defer { brokers.stop() }
+            try await namespace.deployKafka()
+            let project = try namespace.project(brokers)
+            let before = try (0..<3).map { try #require(try namespace.uid("kafka-\($0)")) }
+            let run = try Running(project.arguments(["run", "builtin:rolling_restart_kafka", "--param", "between=0s"]))
+            // The run takes two minutes, and each wait has a time limit of its own.
+            let outcome = try await namespace.withKubelet(pods: 3) {
+                try await run.writes("(uid \(before[2]))")
+                return try await run.end()
+            }
+            #expect(outcome.status == 0, "\(outcome)")
+            // The controller, which is the first pod, goes last.
+            let evicted = outcome.output.matches(of: /was evicted \(uid ([0-9a-f-]+)\)/).map { String($0.1) }
+            #expect(evicted == [before[1], before[2], before[0]])
+            #expect(try (0..<3).allSatisfy { try !before.contains(namespace.uid("kafka-\($0)") ?? "") })
+        }
+
+        @Test func `a budget, a freeze and a healthy pod each prevent an eviction`() async throws {
+            let (namespace, brokers) = (try await Namespace("refusals"), try Self.brokers())
+            defer { brokers.stop() }
+            try await namespace.deployKafka(mayBeUnavailable: 0)
+            let files = ["restart.yaml": Self.runbook(), "start.yaml": Self.runbook("start"), "stop.yaml": Self.runbook("stop")]
+            let project = try namespace.project(brokers, files: files)
+            let uid = try namespace.uid("kafka-0")
+            let doctor = try await project.run("doctor")
+            #expect(doctor.output.contains("the pod refusals/kafka-0 can be restarted"), "\(doctor)")
+
+            let refused = try await project.run("run", "restart.yaml")
+            #expect(refused.status != 0 && refused.output.contains("disruption budget"), "\(refused)")
+            let started = try await project.run("run", "start.yaml")
+            #expect(started.status == 0 && started.output.contains("already running"), "\(started)")
+            let stopped = try await project.run("run", "stop.yaml")
+            #expect(stopped.status != 0 && stopped.complaint.contains("but not stopped"), "\(stopped)")
+
+            try namespace.server.kubectl("delete", "--namespace", namespace.name, "pdb", "kafka")
+            #expect(try await project.run("freeze", "--reason", "maintenance").status == 0)
+            let frozen = try await project.run("run", "restart.yaml")
+            #expect(frozen.status != 0 && "\(frozen)".contains("maintenance"), "\(frozen)")
+            #expect(try namespace.uid("kafka-0") == uid)
+
+            #expect(try await project.run("unfreeze").status == 0)
+            let crash = #"{"name":"kafka","image":"","imageID":"","ready":false,"restartCount":5,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}"#
+            try namespace.api("PATCH", "pods/kafka-0/status", #"{"status":{"containerStatuses":[\#(crash)]}}"#)
+            let revived = try await project.run("run", "start.yaml")
+            #expect(revived.status == 0 && revived.output.contains("was evicted"), "\(revived)")
+        }
+
+        @Test func `a daemon that is killed during an eviction does not evict the new pod`() async throws {
+            let (namespace, brokers) = (try await Namespace("killed"), try Self.brokers())
+            defer { brokers.stop() }
+            try await namespace.deployKafka()
+            let more = "watch: { runbooks: [builtin:restart_pod], manual: [one.yaml] }"
+            let project = try namespace.project(brokers, files: ["one.yaml": Self.runbook()], more: more)
+            let old = try namespace.uid("kafka-0")
+            // The finalizer keeps the pod terminating, as a slow shutdown would.
+            try namespace.api("PATCH", "pods/kafka-0", #"{"metadata":{"finalizers":["example.com/slow"]}}"#)
+            let first = try Running(project.arguments(["serve"]))
+            defer { first.signal(SIGKILL) }
+            try await first.says("watched runbooks: restart_pod")
+            try await waitUntil("the daemon to answer") { try await project.run("why").status == 0 }
+            let run = try Running(project.arguments(["run", "one.yaml"]))
+            try await waitUntil("the eviction") { try namespace.field("metadata.deletionTimestamp", of: "pods/kafka-0") != nil }
+            first.signal(SIGKILL)
+            run.signal(SIGKILL)
+            _ = (try await first.end(), try await run.end())
+
+            try namespace.api("PATCH", "pods/kafka-0", #"{"metadata":{"finalizers":null}}"#)
+            try await waitUntil("the new pod") { try ![old, nil].contains(namespace.uid("kafka-0")) }
+            let new = try namespace.uid("kafka-0")
+            let second = try Running(project.arguments(["serve"]))
+            defer { second.signal(SIGKILL) }
+            try await waitUntil("the run to succeed") { try await project.run("runs").output.contains("succeeded") }
+            #expect(try namespace.uid("kafka-0") == new)
+        }
+
+        @Test func `a repeated eviction names the old pod, with a token that has rotated`() async throws {
+            let (namespace, brokers) = (try await Namespace("repeated"), try Self.brokers())
+            defer { brokers.stop() }
+            try await namespace.deployKafka(mayBeUnavailable: 0)
+            let runbook = Self.runbook() + "\n    retry: { attempts: 20 }"
+            let revoked = try namespace.token(boundTo: "first")
+            let project = try namespace.project(brokers, files: ["one.yaml": runbook, "token": revoked])
+            let old = try #require(try namespace.uid("kafka-0"))
+            let run = try Running(project.arguments(["run", "one.yaml"]))
+            defer { run.signal(SIGKILL) }
+            try await run.writes("disruption budget")
+
+            run.signal(SIGSTOP)
+            let token = try namespace.token()
+            _ = try Selfheal.write(token, "token", in: project.directory)
+            try namespace.api("DELETE", "secrets/first")
+            try namespace.api("DELETE", "pods/kafka-0")
+            try await waitUntil("the new pod") { try ![old, nil].contains(namespace.uid("kafka-0")) }
+            let new = try namespace.uid("kafka-0")
+            // The server's cache accepts a revoked token for some seconds.
+            let url = "\(namespace.server.url)/api/v1/namespaces/repeated/pods"
+            try await waitUntil("the old token to be refused") {
+                try runProgram("/usr/bin/curl", ["-fsk", "--noproxy", "*", "-H", "Authorization: Bearer \(revoked)", url]) != 0
+            }
+            run.signal(SIGCONT)
+            let outcome = try await run.end()
+            // The new pod is pending, so the budget would not have protected it.
+            #expect(outcome.status == 0 && outcome.output.contains("(uid \(old))"), "\(outcome)")
+            #expect(try namespace.uid("kafka-0") == new)
+            #expect(try runProgram("/bin/grep", ["-rqF", token, "\(project.directory)/.selfheal"]) == 1)
+        }
+
+        @Test func `a StatefulSet is scaled down only past brokers without replicas`() async throws {
+            let (namespace, brokers) = (try await Namespace("scaling"), try Self.brokers(4))
+            defer { brokers.stop() }
+            try await namespace.deployKafka(replicas: 4)
+            let project = try namespace.project(brokers, count: 4)
+            func scale(to replicas: Int) async throws -> Selfheal.Outcome {
+                let parameters = ["namespace=scaling", "statefulset=kafka", "replicas=\(replicas)"].flatMap { ["--param", $0] }
+                return try await Selfheal.run(project.arguments(["run", "builtin:scale_statefulset"] + parameters))
+            }
+            let refused = try await scale(to: 2)
+            #expect(refused.status != 0 && refused.output.contains("may hold replicas"), "\(refused)")
+            #expect(try namespace.field("spec.replicas", of: "statefulsets/kafka") == "4")
+            let down = try await scale(to: 3)
+            #expect(down.status == 0, "\(down)")
+            #expect(try namespace.uid("kafka-3") == nil)
+            let up = try await namespace.withKubelet(pods: 5) { try await scale(to: 5) }
+            #expect(up.status == 0, "\(up)")
+            #expect(try namespace.field("status.readyReplicas", of: "statefulsets/kafka") == "5")
+        }
+    }
+}
