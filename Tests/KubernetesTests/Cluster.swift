@@ -9,7 +9,7 @@ import Testing
 struct SharedKubernetes: SuiteTrait, TestScoping {
     @TaskLocal static var server: KubernetesServer?
 
-    func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
+    func provideScope(for test: Test, testCase: Test.Case?, performing function: @concurrent @Sendable () async throws -> Void) async throws {
         let server = try await KubernetesServer.start()
         defer { server.stop() }
         try server.kubectl("apply", "--filename", "\(Namespace.chart)/crds")
