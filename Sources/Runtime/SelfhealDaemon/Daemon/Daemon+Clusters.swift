@@ -100,8 +100,9 @@ extension Daemon {
     }
 
     func expectMetrics(_ configuration: SelfhealConfiguration) {
+        let manual: [Plan] = self.current.loaded.filter { $0.scope == nil }.map(\.plan)
         self.metrics.expect(
-            self.current.watched.map(\.plan),
+            self.current.watched.map(\.plan) + manual,
             in: configuration.inventory,
             cluster: self.label,
             channels: configuration.channels.map(\.name)

@@ -109,7 +109,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
         }
         if case .ended(let effect, let report, _) = event {
             let act = self.state.withLock { $0.acts.removeValue(forKey: effect) }
-            if let act, report.ending == .exited(status: 0) {
+            if let act, case .exited(let status) = report.ending, act.isDone(with: status) {
                 self.metrics.succeeded(act.effectClass, on: act.target)
             }
         }

@@ -89,12 +89,14 @@ struct HTTPRoutes: Sendable {
                 channels: (try? await self.engine.channelHealth()) ?? []
             )
         )
+        var runs = MetricsPage(clusters: [:])
+        runs.openRuns((try? await self.engine.openRunCounts()) ?? [:])
         var instances = MetricsPage(clusters: [:])
         instances.leader(true)
         if let followers = self.monitors[0].dependencies.followers {
             instances.sharedProbes(followers.probes.counts)
         }
-        return HTTPAnswer(200, text + instances.text, contentType: MetricsPage.contentType)
+        return HTTPAnswer(200, text + runs.text + instances.text, contentType: MetricsPage.contentType)
     }
 
     /// The reason that the daemon is unhealthy, or `nil`.
