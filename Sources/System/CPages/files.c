@@ -257,6 +257,18 @@ static const cpages_file files[] = {
 {"examples/incidents/wikimedia_2023_restarted_for_ever.yaml", (const unsigned char[]){
 #embed "../../../examples/incidents/wikimedia_2023_restarted_for_ever.yaml" suffix(,)
 0}},
+{"runbooks/ansible.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/ansible.test.yaml" suffix(,)
+0}},
+{"runbooks/ansible.yaml", (const unsigned char[]){
+#embed "../../../runbooks/ansible.yaml" suffix(,)
+0}},
+{"runbooks/awx_job.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/awx_job.test.yaml" suffix(,)
+0}},
+{"runbooks/awx_job.yaml", (const unsigned char[]){
+#embed "../../../runbooks/awx_job.yaml" suffix(,)
+0}},
 {"runbooks/broker_disk_full.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/broker_disk_full.test.yaml" suffix(,)
 0}},
@@ -292,6 +304,12 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/consumer_lag.yaml", (const unsigned char[]){
 #embed "../../../runbooks/consumer_lag.yaml" suffix(,)
+0}},
+{"runbooks/cruise_control_rebalance.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/cruise_control_rebalance.test.yaml" suffix(,)
+0}},
+{"runbooks/cruise_control_rebalance.yaml", (const unsigned char[]){
+#embed "../../../runbooks/cruise_control_rebalance.yaml" suffix(,)
 0}},
 {"runbooks/failover_clients.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_clients.test.yaml" suffix(,)

@@ -1,0 +1,194 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+#
+# Runs an Ansible playbook on the engine's machine, limited to the named nodes, and reports each host's result.
+#
+# With 'recover', which the triggers set, the playbook is a repair: it runs only while the node is still down and the rest
+# of the cluster is healthy, and the node must serve afterwards.
+runbook: ansible
+title: Run an Ansible playbook on some nodes, or repair a node with one
+severity: warning
+
+parameters:
+  playbook: { type: string, default: "", description: "The playbook's absolute path on the engine's machine; required" }
+  nodes: { type: string, description: "The names of the nodes in the configuration, separated by commas" }
+  recover: { type: bool, default: false, description: Whether the playbook repairs one ZooKeeper member or broker that is down }
+  timeout: { type: duration, default: 30m, description: The time after which the playbook is killed }
+
+settings:
+  ansible_inventory: { type: string, default: "", description: "The inventory; by default, the one in ansible.cfg" }
+  ansible_names: { type: enum, values: [name, host], default: name, description: "The key of a node that is its name in Ansible's inventory" }
+
+targets:
+  ensemble: { role: zookeeper }            # empty in a KRaft cluster, which has controllers instead
+  controllers: { role: kraft_controller }
+  brokers: { role: kafka_broker }
+  others: { role: ansible }
+
+triggers:
+  # The conditions of restart_service, with a longer delay so that a restart is tried first.
+  - condition: ensemble.exists_one(n, n.health == 'down') && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
+    parameters: { nodes: "ensemble.filter(n, n.health == 'down')[0].name", recover: "true" }
+    for: 5m
+    cooldown: 10m
+    limit: 6 per 24h
+  - condition: brokers.exists_one(b, b.health == 'down')
+    parameters: { nodes: "brokers.filter(b, b.health == 'down')[0].name", recover: "true" }
+    for: 5m
+    cooldown: 10m
+    limit: 6 per 24h
+autonomy: approve
+deadline: 12h
+locks: [cluster]
+
+assume:
+  nodes: { controllers: 1, brokers: 2 }
+  begin: { ensemble: [up, down], brokers: [up, down] }
+properties:
+  - before: { first: check_limit, then: play }
+  - every_path: { notifies: oncall, unless: not_needed }
+  - every_path: { ends_within: 12h5m }     # the deadline, plus the time to send the notification
+  - possible: { ends: succeeded }
+
+steps:
+  - id: which_nodes
+    set:
+      chosen: (ensemble + controllers + brokers + others).filter(n, n.name in parameters.nodes.split(',')).distinct()
+      member: ensemble.filter(n, parameters.recover && n.name == parameters.nodes)
+      broker: brokers.filter(n, parameters.recover && n.name == parameters.nodes)
+  - id: which_limit
+    set:
+      limit: "chosen.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct().join(',')"
+  - id: is_it_needed
+    choose:
+      - when: size(chosen) != size(parameters.nodes.split(','))
+        next: unknown_node
+      - when: "!parameters.recover"
+        next: check_limit
+      - when: size(member + broker) == 0
+        next: cannot_recover
+      - when: (member + broker).all(n, n.serving)
+        next: not_needed                   # for example, restart_service has healed it
+      - otherwise: check_limit
+      - if_unknown: hand_over
+
+  # Ansible exits with 0 if no play matches the limit, and reads a name as a group if there is one.
+  - id: check_limit
+    title: Check that the playbook would run on exactly these hosts
+    run:
+      local: true
+      script: |
+        set -eu
+        case $PLAYBOOK in /*) ;; *) echo "set 'playbook' to an absolute path, with --param or under defaults.ansible" >&2; exit 2 ;; esac
+        cd "$(dirname "$PLAYBOOK")"
+        listing=$(ansible-playbook ${INVENTORY:+"--inventory=$INVENTORY"} "--limit=$LIMIT" --list-hosts "$PLAYBOOK")
+        matched=$(printf '%s\n' "$listing" | sed -n 's/^      //p' | sort -u | paste -sd, -)
+        [ "$matched" = "$(printf '%s\n' "$LIMIT" | tr , '\n' | sort -u | paste -sd, -)" ] || {
+          echo "with the limit $LIMIT, the playbook would run on ${matched:-no host}; check its 'hosts' and the inventory" >&2
+          exit 1
+        }
+      env: &ansible
+        PLAYBOOK: ${{ parameters.playbook }}
+        INVENTORY: ${{ settings.ansible_inventory }}
+        LIMIT: ${{ limit }}
+        RUN: ${{ run.id }}
+        LC_ALL: C.UTF-8
+        ANSIBLE_FORCE_COLOR: "0"
+        ANSIBLE_STDOUT_CALLBACK: default   # the results are read from its recap
+      effect: reads
+    timeout: 2m
+    if_failed: hand_over
+  - id: ask_about_broker
+    title: Repair a broker that is still responding?
+    when: broker.exists(b, b.answered)
+    approve:
+      message: |
+        ${{ broker }} of ${{ cluster.name }} accepts connections but does not appear to be serving.
+        It may be recovering its logs, and a restart would start that over. Run ${{ parameters.playbook }} anyway?
+      from: [role:sre]
+      timeout: 30m
+      on_timeout: refused
+      channels: [oncall]
+    if_refused: hand_over
+  - id: play
+    run:
+      local: true
+      script: |
+        set -eu
+        cd "$(dirname "$PLAYBOOK")"
+        exec ansible-playbook ${INVENTORY:+"--inventory=$INVENTORY"} "--limit=$LIMIT" "--extra-vars=selfheal_run=$RUN" "$PLAYBOOK"
+      env: *ansible
+      effect: changes
+    # The engine's availability rules do not apply to a local command.
+    require: >-
+      !parameters.recover || ((member + broker).all(n, !n.serving)
+      && (size(ensemble) == 0 || size(ensemble.filter(n, n.serving && !(n in member))) >= quorum(ensemble))
+      && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
+      && (size(broker) == 0 || brokers.filter(b, !(b in broker)).all(b, b.serving)))
+    timeout: parameters.timeout
+    if_failed: play_failed
+    if_refused: hand_over
+    if_in_doubt: hand_over
+
+  - id: member_serves
+    when: size(member) > 0
+    wait:
+      targets: member
+      zookeeper: { ask: [srvr, cluster_id] }
+      until: result.serving && result.cluster_id == cluster.id
+      every: 2s
+      consecutive: 3
+    timeout: 5m
+    if_failed: hand_over
+  - id: broker_serves
+    when: size(broker) > 0
+    wait: { targets: broker, kafka: { ask: [metadata] }, until: result.serving, every: 5s, consecutive: 3 }
+    timeout: 10m                           # after an unclean shutdown the port opens when the logs are recovered
+    if_failed: hand_over
+  - id: announce
+    notify:
+      channels: [oncall]
+      severity: info
+      message: |-
+        ${{ parameters.playbook }} succeeded on ${{ parameters.nodes }}.
+        ${{ regex.extractAll(steps.play.results[0].stdout, r'(?m)^\S+ +: ok=.*\d').join('\n') }}
+  - id: done
+    finish: { outcome: succeeded }
+
+  - id: not_needed
+    finish: { outcome: not_needed, message: "${{ parameters.nodes }} is serving" }
+
+  - id: play_failed
+    notify:
+      channels: [oncall]
+      severity: critical
+      message: |-
+        ${{ parameters.playbook }} failed: ${{ run.reason }}
+        ${{ regex.extractAll(steps.play.results[0].stdout, r'(?m)^\S+ +: ok=.*\d').join('\n') }}
+  - id: failed
+    finish: { outcome: failed, message: "${{ run.reason }}" }
+
+  - id: unknown_node
+    notify:
+      channels: [oncall]
+      severity: warning
+      message: >-
+        No playbook was run: '${{ parameters.nodes }}' must name nodes of the configuration, each once, separated by commas.
+        It can name the brokers (${{ size(brokers) }}), the controllers (${{ size(controllers) }}), the ZooKeeper members
+        (${{ size(ensemble) }}) and the nodes with the role 'ansible' (${{ size(others) }}).
+    next: refuse
+  - id: cannot_recover
+    notify:
+      channels: [oncall]
+      severity: warning
+      message: "No playbook was run: 'recover' needs one ZooKeeper member or one broker, not '${{ parameters.nodes }}'."
+  - id: refuse
+    finish: { outcome: escalated, message: "the parameter 'nodes' is not valid" }
+
+  - id: hand_over
+    notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }} for ${{ parameters.nodes }}: ${{ run.reason }}" }
+  - id: give_up
+    finish: { outcome: escalated, message: "${{ run.reason }}" }
+
+on_failure:
+  - id: tell_failure
+    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
