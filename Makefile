@@ -8,6 +8,7 @@
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/install.md)
 # make package         builds the Debian package and the tarball in dist/; BINARY=FILE packages an existing release build
 # make test-package    installs, runs, upgrades and removes the packages in a clean Debian container; needs root
+# make image           builds the container image in dist/ with buildah, and runs Selfheal in it; BASE= names its base (docs/deploy.md)
 # make check           runs the linters and the tests except the integration tests; use it before a commit
 # make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics and embedded files
 # make incidents       compares unguarded automation with Selfheal in simulations of public incidents
@@ -23,7 +24,7 @@
 #                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover check build release install package test-package bench bench-watch bench-trigger bench-web bench-ha bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover check build release install package test-package image bench bench-watch bench-trigger bench-web bench-ha bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
 CASE ?= quorum
@@ -56,6 +57,7 @@ incidents: packages-demo
 test: packages-test
 	scripts/check
 	SELFHEAL_INTEGRATION=1 scripts/test
+	scripts/test-deploy
 
 test-kafka: packages-demo
 	$(SWIFT) build --product selfheal
@@ -80,6 +82,9 @@ package: packages-package $(if $(filter file,$(origin BINARY)),release)
 
 test-package: packages-test-package package
 	$(if $(filter 0,$(shell id -u)),,sudo --preserve-env=MIRROR) scripts/test-package dist
+
+image: packages-image package
+	scripts/build-image dist
 
 bench: packages-build
 	scripts/bench
@@ -135,9 +140,9 @@ format:
 	$(SWIFT) format --in-place --recursive Package.swift Sources Tests Benchmarks Fuzzing
 
 clean:
-	rm -rf .build .build-release .build-fuzz .build-package dist
+	rm -rf .build .build-release .build-fuzz .build-package .build-image dist
 
 # The targets are listed explicitly because make does not apply pattern rules to phony targets.
-.PHONY: packages-build packages-demo packages-test packages-install packages-package packages-test-package
-packages-build packages-demo packages-test packages-install packages-package packages-test-package: packages-%:
+.PHONY: packages-build packages-demo packages-test packages-install packages-package packages-test-package packages-image
+packages-build packages-demo packages-test packages-install packages-package packages-test-package packages-image: packages-%:
 	scripts/packages $*

@@ -1,0 +1,3 @@
+# The package fixes these.
+selfheal_directory: /etc/selfheal
+selfheal_user: selfheal

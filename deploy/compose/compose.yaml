@@ -1,0 +1,60 @@
+# A development environment. Run 'make package' first, then 'docker compose up --build' in this directory.
+name: selfheal
+
+x-broker: &broker
+  image: confluentinc/cp-kafka:7.7.1
+  depends_on: [zookeeper]
+  restart: on-failure                      # a broker exits while its previous ZooKeeper session is alive
+
+x-broker-environment: &broker-environment
+  KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
+  KAFKA_DEFAULT_REPLICATION_FACTOR: 3
+  KAFKA_MIN_INSYNC_REPLICAS: 2
+  KAFKA_HEAP_OPTS: -Xmx512m
+
+services:
+  zookeeper:
+    image: confluentinc/cp-zookeeper:7.7.1
+    environment: { ZOOKEEPER_CLIENT_PORT: 2181 }
+
+  kafka1:
+    <<: *broker
+    environment: { <<: *broker-environment, KAFKA_BROKER_ID: 1, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka1:9092" }
+  kafka2:
+    <<: *broker
+    environment: { <<: *broker-environment, KAFKA_BROKER_ID: 2, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka2:9092" }
+  kafka3:
+    <<: *broker
+    environment: { <<: *broker-environment, KAFKA_BROKER_ID: 3, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka3:9092" }
+
+  selfheal:
+    build: { context: ../../dist, dockerfile: ../deploy/Containerfile }
+    init: true                             # reaps the processes that local commands leave behind
+    depends_on: [kafka1, kafka2, kafka3, mail]
+    ports: ["127.0.0.1:9480:9480"]
+    volumes:
+      - ./selfheal:/etc/selfheal:ro
+      - store:/var/lib/selfheal
+
+  prometheus:
+    image: prom/prometheus:v2.53.2
+    ports: ["127.0.0.1:9090:9090"]
+    volumes:
+      - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ../prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro
+
+  grafana:
+    image: grafana/grafana:11.2.0
+    environment: { GF_AUTH_ANONYMOUS_ENABLED: "true" }
+    ports: ["127.0.0.1:3000:3000"]
+    volumes:
+      - ./grafana-datasources.yml:/etc/grafana/provisioning/datasources/selfheal.yml:ro
+      - ./grafana-dashboards.yml:/etc/grafana/provisioning/dashboards/selfheal.yml:ro
+      - ../grafana:/etc/grafana/dashboards:ro
+
+  mail:
+    image: axllent/mailpit:v1.20
+    ports: ["127.0.0.1:8025:8025"]
+
+volumes:
+  store:
