@@ -18,7 +18,7 @@ metadata:
 rules:
   - { apiGroups: [kafkahealing.io], resources: [kafkahealers], verbs: [get, list, watch] }
   - { apiGroups: [kafkahealing.io], resources: [kafkahealers/status], verbs: [patch] }
-  - { apiGroups: [""], resources: [configmaps], verbs: [create, patch] }
+  - { apiGroups: [""], resources: [configmaps], verbs: [get, create, patch] }
   - { apiGroups: [apps], resources: [deployments], verbs: [get, list, watch, create, patch] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
