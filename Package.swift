@@ -227,13 +227,14 @@ let package = Package(
 
         // Adapters: everything that touches hosts and outside services.
         wrapper("Adapters/SystemIO", ["CLinux", "RunVocabulary"]),
-        module("Adapters/KubernetesAPI", ["CurlTransfer", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SecretSources", "Subprocess", "SystemIO"]),
+        module("Adapters/KubernetesAPI", ["CurlTransfer", "LocalPrograms", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SecretSources", "SystemIO"]),
+        module("Adapters/LocalPrograms", ["RunVocabulary", "Subprocess", "SystemPackage"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
         wrapper("Adapters/SSHClient", ["CLibssh", "CLinux", "Crypto", "CryptoExtras", "RunVocabulary", "SystemIO"]),
         wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary", "SystemIO"]),
         module("Adapters/HTTPRequests", ["CurlTransfer", "KubernetesAPI", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SecretSources"]
         ),
-        module("Adapters/Notifications", ["Crypto", "CurlTransfer", "Outbox", "RunPlan", "RunVocabulary"]),
+        module("Adapters/Notifications", ["Crypto", "CurlTransfer", "LocalPrograms", "Outbox", "RunPlan", "RunVocabulary"]),
         module("Adapters/OIDCClient", ["CurlTransfer", "JWTKit", "RunVocabulary"]),
         module(
             "Adapters/WebSocketClient",
@@ -250,7 +251,7 @@ let package = Package(
         wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
         module("Adapters/Probes/ProbeKafka", ["Crypto", "CryptoExtras", "Probes", "RunVocabulary"]),
-        module("Adapters/Probes/LiveProbes", ["CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "KubernetesAPI", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO"]
+        module("Adapters/Probes/LiveProbes", ["CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "KubernetesAPI", "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO"]
         ),
         wrapper("Adapters/PostgresClient", ["CLibpq", "RunVocabulary"]),
         module("Adapters/Doctor", ["RunVocabulary"]),
@@ -380,6 +381,7 @@ let package = Package(
             ]
         ),
         tests("KubernetesTests", ["CurlTransfer", "KubernetesAPI", "LabBrokers", "NodeDiscovery", "RunPlan", "RunVocabulary", "SelfhealConfiguration", "TestSupport", "selfheal"]),
+        tests("PluginTests", ["TestSupport", "selfheal"]),
         tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
         tests(
             "InventoryImportTests",

@@ -59,7 +59,7 @@ extension OnKubernetes {
         @Test(arguments: [
             ("{ auth-provider: { name: oidc } }", "uses 'auth-provider', which is not supported"),
             ("{ client-certificate-data: '!' }", "is not a PEM file in base64"),
-            ("{ exec: { command: sh, args: [-c, 'echo log in first >&2; exit 1'] } }", "failed: log in first"),
+            ("{ exec: { command: sh, args: [-c, 'echo log in first >&2; exit 1'] } }", "status 1: log in first"),
             ("{ token: wrong }", "Unauthorized"),
         ])
         func `an unusable credential is explained`(user: String, message: String) async throws {

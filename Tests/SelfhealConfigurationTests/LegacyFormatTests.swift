@@ -225,7 +225,7 @@ private struct Example {
         "base and production, parts of an anchor": (false, [18]),
         "base and production": (false, [534, 584]),
         "base alone": (true, []),
-        "plugins": (false, [583]),
+        "plugins": (false, [584]),
         "network security": (true, []),
         "dashboards": (true, [500]),
         "disaster recovery": (false, [500, 584]),
@@ -326,14 +326,14 @@ private struct Example {
     }
 
     @Test(arguments: [
-        (583, "❶plugins❶: { enabled: true }"),
+        (583, "security: { ❶encryption❶: { enabled: true } }"),
         (583, "recovery: { conservative_recovery: { sequential_recovery: ❶false❶ } }"),
         (583, "recovery: { zookeeper: { quorum_loss_detection: false, ❶emergency_procedures❶: [backup_zk_data] } }"),
         (
             583,
             "recovery: { ❶cascade_failure_detection❶: { enabled: false } }\nwatch: { runbooks: [cascade_failure.yaml] }"
         ),
-        (584, "recovery: { actions: [❶restart_service❶] }"), (584, "security: { ❶sasl❶: { enabled: true } }"),
+        (584, "recovery: { actions: [❶ansible❶] }"), (584, "security: { ❶sasl❶: { enabled: true } }"),
         (584, "recovery: { ❶load_sensitive_recovery❶: { load_threshold: 80 } }"),
     ])
     func `a setting that cannot be honoured is refused at its position`(code: Int, text: String) {
@@ -351,7 +351,7 @@ private struct Example {
     @Test func `a refused legacy key names its replacement`() throws {
         // The last two sections are supported, so their help names the key that is missing.
         let advice = [
-            "plugins": ["; remove it"], "high availability": ["postgres", "endpoints"],
+            "plugins": ["add its checks"], "high availability": ["postgres", "endpoints"],
             "disaster recovery": ["storage", "standby"],
         ]
         for (name, words) in advice {

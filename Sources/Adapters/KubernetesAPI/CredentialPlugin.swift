@@ -3,9 +3,9 @@
 
 import CurlTransfer
 import Glibc
+import LocalPrograms
 import RunVocabulary
 import RunbookYAML
-import Subprocess
 import Synchronization
 import SystemIO
 
@@ -19,7 +19,6 @@ struct CredentialPlugin: Hashable, Sendable {
     private typealias Outcome = (result: Result<Credential, KubernetesError>, expiry: ContinuousClock.Instant)
 
     private static let timeLimit = Duration.seconds(20)
-    private static let outputLimit = 1 << 20
     /// The most seconds for which a credential is reused.
     private static let lifetime = 300
     private static let pauseAfterFailure = Duration.seconds(5)
@@ -77,44 +76,17 @@ struct CredentialPlugin: Hashable, Sendable {
     }
 
     private func output() async throws(KubernetesError) -> String {
-        let result = await withTaskGroup(of: Result<String, KubernetesError>.self) { group in
-            group.addTask { await self.execute() }
-            group.addTask {
-                try? await Task.sleep(for: Self.timeLimit, clock: .continuous)
-                return self.failure("it did not end within \(Self.timeLimit)")
-            }
-            defer { group.cancelAll() }
-            return await group.next() ?? self.failure("it was cancelled")
-        }
-        return try result.get()
-    }
-
-    private func execute() async -> Result<String, KubernetesError> {
-        var variables: [Environment.Key: String?] = [:]
-        for (name, value) in self.environment {
-            variables[Environment.Key(stringLiteral: name)] = value
-        }
+        let problem: String
         do {
-            let result = try await Subprocess.run(
-                .name("env"),
-                arguments: Arguments(["--", self.command] + self.arguments),
-                environment: .inherit.updating(variables),
-                output: .string(limit: Self.outputLimit),
-                error: .string(limit: Self.outputLimit)
-            )
-            let (output, complaint): (String?, String?) = (result.standardOutput, result.standardError)
-            guard result.terminationStatus.isSuccess else {
-                let line = complaint?.split(whereSeparator: \.isNewline).last?.prefix(200)
-                return self.failure(line.map { String($0) } ?? "\(result.terminationStatus)")
+            let output = try await LocalProgram([self.command] + self.arguments, adding: self.environment).run(within: Self.timeLimit)
+            guard output.status != 0 else {
+                return output.standardOutput
             }
-            return .success(output ?? "")
+            problem = output.summary
         } catch {
-            return self.failure("\(error)")
+            problem = error.message
         }
-    }
-
-    private func failure(_ reason: String) -> Result<String, KubernetesError> {
-        .failure(KubernetesError("the kubeconfig's program '\(self.command)' failed: \(reason)"))
+        throw KubernetesError("the kubeconfig's program '\(self.command)' \(problem)")
     }
 
     /// Returns the seconds until a UTC time such as `2026-01-31T12:00:00Z`.

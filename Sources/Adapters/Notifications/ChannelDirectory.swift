@@ -61,6 +61,7 @@ package struct ChannelDirectory: Sendable {
                     case .sms(let sms): try SMSChannel(sms, transfer: transfer, unixMilliseconds: unixMilliseconds)
                     case .teams(let teams):
                         try TeamsChannel(teams, transfer: transfer, unixMilliseconds: unixMilliseconds)
+                    case .plugin(let command): PluginChannel(command: command)
                     case .file(let path): try FileChannel(path: path)
                     case .console: try FileChannel(path: "/dev/stderr")
                     }

@@ -30,7 +30,7 @@ struct Selfheal: AsyncParsableCommand {
                 name: "Setup",
                 subcommands: [
                     Init.self, InventoryCommand.self, ConfigCommand.self, DoctorCommand.self, ProbeCommand.self,
-                    StoreCommand.self,
+                    StoreCommand.self, Capacity.self,
                 ]
             ),
             CommandGroup(

@@ -16,6 +16,8 @@ package enum ChannelConfiguration: Hashable, Sendable {
     case sms(SMS)
     /// A workflow of Microsoft Teams, which takes Adaptive Cards.
     case teams(Webhook)
+    /// Gives each notice, as JSON, to a program.
+    case plugin(command: [String])
     /// Appends one JSON line per notice to a file.
     case file(path: String)
     /// Prints the same lines to the engine's standard error.
@@ -30,6 +32,7 @@ package enum ChannelConfiguration: Hashable, Sendable {
         case .pagerDuty: "pagerduty"
         case .sms: "sms"
         case .teams: "teams"
+        case .plugin: "plugin"
         case .file: "file"
         case .console: "console"
         }
@@ -41,7 +44,7 @@ package enum ChannelConfiguration: Hashable, Sendable {
         case .smtp(let mail): mail.to
         case .sms(let sms): sms.to
         case .slackApp(let app): app.channel.map { [$0] } ?? []
-        case .webhook, .slack, .pagerDuty, .teams, .file, .console: nil
+        case .webhook, .slack, .pagerDuty, .teams, .plugin, .file, .console: nil
         }
     }
 

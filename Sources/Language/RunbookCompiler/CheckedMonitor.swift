@@ -12,6 +12,7 @@ package import RunbookSource
 package struct CheckedMonitor: Sendable {
     package let probe: ProbeSpecification
     package let healthy: Expression?
+    package let outputs: [StepOutput]?
 
     /// Checks a monitor.
     ///
@@ -28,13 +29,18 @@ package struct CheckedMonitor: Sendable {
         let types = TypeScope(steps: compiler.environment.steps).with(.target)
         let scope = RegionScope(types: types, indices: StepIndices(), count: 0, role: .main)
         let probe = compiler.specification(kind, scope)
-        let result = types.adding(["result": syntax.probe.resultType])
+        let outputs = syntax.outputs.isEmpty ? nil : compiler.outputs(syntax.outputs)
+        if let first = syntax.outputs.first, !kind.yieldsText {
+            let help = "outputs are read from ssh, http and plugin"
+            compiler.report(.keyWithoutEffect("outputs", verb: kind.descriptor.name, at: first.name.span, help: help))
+        }
+        let result = types.adding(["result": syntax.probe.result.adding(syntax.outputs).type])
         let healthy = syntax.healthy.flatMap { compiler.expression($0, expecting: .bool, in: result) }
         guard let probe, syntax.healthy == nil || healthy != nil, !compiler.diagnostics.hasErrors else {
             return (nil, compiler.diagnostics)
         }
         let unasked =
             syntax.healthy.map { ProbeFieldRules.check($0, of: kind, among: compiler.environment.steps) } ?? []
-        return (CheckedMonitor(probe: probe, healthy: healthy), compiler.diagnostics + unasked)
+        return (CheckedMonitor(probe: probe, healthy: healthy, outputs: outputs), compiler.diagnostics + unasked)
     }
 }

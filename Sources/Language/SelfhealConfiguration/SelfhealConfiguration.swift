@@ -104,7 +104,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
             return loaded
         }
         var expansion = EnvironmentExpansion(sources, directories: layers.directories)
-        var tree = expansion.expand(assembled)
+        let sink = DiagnosticSink()
+        var tree = expansion.expand(PluginMonitors(sink: sink).adding(to: assembled))
         loaded.tree = tree
         loaded.expanded = expansion.expanded
         loaded.broken = expansion.broken
@@ -112,7 +113,6 @@ package struct SelfhealConfiguration: Hashable, Settings {
             loaded.incomplete = tree.removeIncompleteChannels(&expansion)
         }
         loaded.sought += expansion.secretFiles
-        let sink = DiagnosticSink()
         let reader = ConfigurationReader(
             sink: sink,
             expanded: expansion.expanded,
@@ -325,6 +325,7 @@ extension SelfhealConfiguration {
                 .table(.multiDatacenter),
                 "Other tools' names for the failover runbooks' parameters."
             ),
+            Key("plugins", .table(.plugins), "Other tools' Prometheus and JMX checks, which become monitors."),
             Key("system", .table(.system), "Other tools' name for a metrics listener."),
         ] + UnsupportedKeys.entries(UnsupportedKeys.root)
 

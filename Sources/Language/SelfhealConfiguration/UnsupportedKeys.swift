@@ -8,7 +8,7 @@ import KeyTables
 /// A file migrated from another tool gets a pointer to the equivalent setting. Most are errors, because users would
 /// rely on their effect.
 package enum UnsupportedKeys {
-    package static let root: Set<String> = ["alerts", "dashboards", "plugins"]
+    package static let root: Set<String> = ["alerts", "dashboards"]
 
     /// The keys that describe other programs, which only get a warning.
     static let harmless: Set<String> = ["alerts", "dashboards", "metrics"]
@@ -30,7 +30,6 @@ package enum UnsupportedKeys {
         "concurrent_checks": "probes always run concurrently",
         "dashboards": "define dashboards in Grafana, from /metrics on 'http: { listen: … }'",
         "metrics": "metrics are served at /metrics on 'http: { listen: … }'",
-        "plugins": "the daemon loads no plug-ins; send external measurements as alerts to 'http:'",
         "rate_limiting": "limit requests with 'security.network.rate_limiting', and runs with 'watch: { limit: … }'",
         "thresholds": "set thresholds in a monitor's 'healthy:'",
         "tls": "set the listener's certificate under 'http.tls', and its protocol under 'security.network.tls'",

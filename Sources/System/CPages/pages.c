@@ -130,6 +130,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0261.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0262.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0263.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0264.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0270.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0301.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0302.md" suffix(, 0,)

@@ -34,6 +34,7 @@ extension LiveProbeRunner {
         case .mirror: await self.askMirror(call, of: node, in: inventory, timeout)
         case .redis: await self.probe(call, on: node, timeout, with: RedisProbe.probe)
         case .postgres: await self.probe(call, on: node, timeout, with: PostgresProbe.probe)
+        case .plugin, .nagios: await PluginProbe(call: call, node: node, timeout: timeout).facts()
         default: ["problem": .string("the probe '\(call.descriptor)' has no adapter")]
         }
     }

@@ -10,7 +10,7 @@ import RunVocabulary
 /// Resolves references to configured secrets before a probe, and masks the secrets in its result.
 extension LiveProbeRunner {
     /// The facts that quote a server; the others keep their values even if a password happens to be a common word.
-    private static let quotingFacts = ["problem", "body", "headers", "text", "stdout", "stderr"]
+    private static let quotingFacts = ["problem", "body", "headers", "text", "message", "stdout", "stderr"]
 
     func ask(
         _ question: ProbeRequest.Question,

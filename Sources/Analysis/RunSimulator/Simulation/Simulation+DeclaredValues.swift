@@ -18,10 +18,11 @@ extension Simulation {
         return state.outputs?.text(giving: given.values.texts)
     }
 
-    /// A successful ssh or http probe; expressions see only the fields of their own kind.
+    /// A successful ssh, http or plugin probe; expressions see only the fields of their own kind.
     private static let emptySuccess: [String: Fact] = [
         "answered": .bool(true), "problem": .string(""), "latency": .span(Milliseconds(5)), "exit_status": .int(0),
         "stdout": .string(""), "stderr": .string(""), "status": .int(200), "body": .string(""),
+        "healthy": .bool(true), "message": .string(""),
     ]
 
     /// Puts the scenario's `outputs` into the answers to a step's probe.

@@ -115,7 +115,8 @@ struct Oracle: Sendable {
     func hasText(_ question: ProbeRequest.Question) -> Bool {
         switch question {
         case .ssh, .http: !self.asksAboutDisk(question)
-        case .tcp, .zookeeper, .kafka, .generic: false
+        case .generic(let call): call.descriptor == .plugin
+        case .tcp, .zookeeper, .kafka: false
         }
     }
 
@@ -179,7 +180,9 @@ struct Oracle: Sendable {
             // Time lag and record lag use the same value.
             let lag = Fact.int(self.lags[option])
             return ask.contains(.lag) ? ["lag_seconds": lag, "lag_messages": lag] : [:]
-        case .generic(let call): return self.readings[call.descriptor].facts(option)
+        case .generic(let call):
+            return self.readings[call.descriptor].facts(option)?
+                .merging(self.hasText(question) ? ["stdout": .string(text)] : [:]) { $1 }
         case .tcp, .zookeeper: return [:]
         }
     }

@@ -116,7 +116,7 @@ struct ProbeCommand: AsyncParsableCommand {
     )
     var arguments: [String] = []
 
-    @Option(help: "ssh: a read-only shell command.")
+    @Option(help: "ssh: a read-only shell command. plugin, nagios: the program and its arguments.")
     var command: String?
 
     @Option(
@@ -239,7 +239,7 @@ struct ProbeCommand: AsyncParsableCommand {
         var values = [
             "port": self.port, "url": self.url, "query": self.query, "namespace": self.namespace, "pod": self.pod,
             "selector": self.selector, "name": self.name, "type": self.type.rawValue, "server": self.server,
-            "mbean": self.mbean, "attribute": self.attribute, "path": self.inner,
+            "mbean": self.mbean, "attribute": self.attribute, "path": self.inner, "command": self.command,
         ]
         // The command probes nodes, so it takes no address in their place.
         let arguments = descriptor.arguments.filter { $0 != descriptor.addressArgument }

@@ -74,17 +74,23 @@ struct OutputReader {
     }
 }
 
-extension PlannedStep {
-    /// Adds the step's declared outputs to one target's result.
-    func addingOutputs(to result: CELValue) -> CELValue {
-        guard let outputs = self.state.outputs, case .record(let record) = result else {
-            return result
+extension CELValue {
+    /// Adds declared outputs to one target's result.
+    func adding(_ outputs: [StepOutput]?, of step: StepName) -> CELValue {
+        guard let outputs, case .record(let record) = self else {
+            return self
         }
-        let value = OutputReader(record, of: self.state.step).record(of: outputs)
+        let value = OutputReader(record, of: step).record(of: outputs)
         guard let source = record.source as? ResultFields else {
             return .record(CELRecord(record.typeName, fields: record.fields + [.init(DeclaredFields.outputs, value)]))
         }
         return .record(CELRecord(record.typeName, source: ResultFields(source, outputs: value)))
+    }
+}
+
+extension PlannedStep {
+    func addingOutputs(to result: CELValue) -> CELValue {
+        result.adding(self.state.outputs, of: self.state.step)
     }
 
     func addingOutputs(to results: [CELValue]) -> [CELValue] {

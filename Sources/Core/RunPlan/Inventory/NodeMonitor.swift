@@ -12,6 +12,8 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
     package var probe: ProbeSpecification
     /// The condition on `result` for the node to be up, or `nil` for the probe's default rule.
     package var healthy: Expression?
+    /// The typed values that `healthy` reads from the probe's text.
+    package var outputs: [StepOutput]?
     /// The probe interval, or `nil` for the configured default.
     package var every: Milliseconds?
     /// The probe timeout.
@@ -23,6 +25,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         name: String = "",
         probe: ProbeSpecification,
         healthy: Expression? = nil,
+        outputs: [StepOutput]? = nil,
         every: Milliseconds? = nil,
         timeout: Milliseconds? = nil,
         isOptional: Bool = false
@@ -30,6 +33,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         self.name = name
         self.probe = probe
         self.healthy = healthy
+        self.outputs = outputs
         self.every = every
         self.timeout = timeout
         self.isOptional = isOptional
@@ -44,6 +48,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         case name = "name"
         case probe = "probe"
         case healthy = "healthy"
+        case outputs = "outputs"
         case every = "every"
         case timeout = "timeout"
         case isOptional = "isOptional"

@@ -78,6 +78,8 @@ package struct ProbeArgument: Hashable, Sendable {
         /// The name of a JMX MBean.
         case objectName
         case kubernetesName
+        /// A program and its arguments, as ``CommandWords`` splits them. It can have secrets, but no expressions.
+        case commandLine
         /// The name of a node's port, or a number.
         case port
         case choice([String])
@@ -87,7 +89,7 @@ package struct ProbeArgument: Hashable, Sendable {
         /// Whether a value can contain `${{ … }}` expressions.
         package var isTemplate: Bool {
             switch self {
-            case .text, .url, .host, .hostAndPort, .objectName, .kubernetesName: true
+            case .text, .url, .host, .hostAndPort, .objectName, .kubernetesName, .commandLine: true
             case .port, .choice, .secret: false
             }
         }

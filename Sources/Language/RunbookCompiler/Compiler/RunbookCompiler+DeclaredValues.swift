@@ -13,10 +13,14 @@ extension RunbookCompiler {
             return nil
         }
         if !step.mayHaveOutputs {
-            let help = "outputs are read from 'run', from 'request', and from 'probe' or 'wait' with ssh or http"
+            let help = "outputs are read from 'run', from 'request', and from 'probe' or 'wait' with ssh, http or plugin"
             self.report(.keyWithoutEffect("outputs", verb: step.verb.word, at: first.name.span, help: help))
         }
-        return step.outputs.compactMap { output in
+        return self.outputs(step.outputs)
+    }
+
+    mutating func outputs(_ outputs: [DeclaredValueSyntax]) -> [StepOutput] {
+        outputs.compactMap { output in
             self.type(of: output, "output").map {
                 StepOutput(name: output.name.value, type: $0, source: (output.source ?? output.name).value)
             }
@@ -76,11 +80,7 @@ extension StepSyntax {
     fileprivate var mayHaveOutputs: Bool {
         switch self.verb {
         case .run, .request, .invalid: true
-        case .probe, .wait:
-            switch self.probe {
-            case .ssh, .http, nil: true
-            case .tcp, .zookeeper, .kafka, .generic: false
-            }
+        case .probe, .wait: self.probe?.yieldsText ?? true
         case .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: false
         }
     }
@@ -88,6 +88,13 @@ extension StepSyntax {
     /// The step's outputs, or its inputs if it is a gate.
     var declaredValues: [DeclaredValueSyntax] {
         if case .approve(let gate) = self.verb { gate.inputs } else { self.outputs }
+    }
+}
+
+extension ProbeKindSyntax {
+    /// Whether the result has a text from which outputs can be read.
+    var yieldsText: Bool {
+        [.ssh, .http, .plugin].contains(self.descriptor)
     }
 }
 

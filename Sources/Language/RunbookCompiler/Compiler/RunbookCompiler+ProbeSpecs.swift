@@ -39,6 +39,8 @@ extension RunbookCompiler {
             self.report(.noObjectName(text, at: template.span))
         case (.kubernetesName, let text?) where !KubernetesName.isValid(text):
             self.report(.noKubernetesName(text, at: template.span))
+        case (.commandLine, let text) where text.flatMap(CommandWords.split) == nil:
+            self.report(.badPluginCommand(hasExpression: text == nil, at: template.span))
         default: break
         }
     }
@@ -92,6 +94,18 @@ extension Diagnostic {
             message: "'\(name)' is not a valid Kubernetes name",
             span: span,
             help: "use lowercase letters, digits, '-' and '.', such as kafka-0"
+        )
+    }
+
+    static func badPluginCommand(hasExpression: Bool, at span: SourceSpan) -> Self {
+        Self(
+            code: Code(264),
+            severity: .error,
+            message: hasExpression ? "a plug-in's command cannot contain expressions" : "this is not a plug-in's command",
+            span: span,
+            help: hasExpression
+                ? "pass values in 'input'; a Nagios command has $HOSTADDRESS$ and $HOSTNAME$"
+                : "start with an absolute path or a program on the PATH, and close every quote"
         )
     }
 

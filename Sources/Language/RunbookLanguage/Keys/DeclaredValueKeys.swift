@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import KeyTables
+package import KeyTables
 import RunPlan
 
 /// The keys of a step's outputs and of a gate's inputs.
 extension KeyTable {
-    static let output = KeyTable(
+    package static let output = KeyTable(
         "output",
         [
             Key(

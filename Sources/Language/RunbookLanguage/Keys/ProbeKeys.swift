@@ -83,7 +83,7 @@ extension ProbeArgument {
             case .port: .probePort
             case .choice(let choices): .word(choices)
             case .secret: .string(matching: #"^\$\{([A-Za-z0-9_]+|file:/.*)\}$"#, label: "secret reference")
-            case .text, .url, .host, .hostAndPort, .objectName, .kubernetesName: .text
+            case .text, .url, .host, .hostAndPort, .objectName, .kubernetesName, .commandLine: .text
             }
         let description = "\(self.summary.prefix(1).uppercased())\(self.summary.dropFirst())."
         return Key(self.name, type, default: self.defaultValue, required: self.isRequired, description)

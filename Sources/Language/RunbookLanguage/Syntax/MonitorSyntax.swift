@@ -10,16 +10,18 @@ package struct MonitorSyntax: Sendable {
     /// `nil` if it is invalid, which has been reported.
     package let probe: ProbeKindSyntax?
     package let healthy: ExpressionSyntax?
+    package let outputs: [DeclaredValueSyntax]
     /// The probe's key, such as `http`, with its position.
     package let method: Spanned<String>?
 
-    /// Reads the probe and `healthy` from a mapping.
+    /// Reads the probe, `healthy` and `outputs` from a mapping.
     ///
     /// The caller reads its other keys.
     package init(_ reader: inout MappingReader) {
         let words = RunbookParser.probes
         self.method = reader.pairs(of: words).first.map { Spanned($0.key.text, at: $0.key.span) }
         self.healthy = reader.expression("healthy")
+        self.outputs = RunbookParser(sink: reader.sink).outputs(&reader)
         self.probe = RunbookParser(sink: reader.sink).requiredProbe(&reader)
     }
 }

@@ -144,7 +144,7 @@ extension Diagnostic {
             } else if keys.contains("infrastructure_assessment") {
                 (
                     "a questionnaire", "infrastructure_assessment",
-                    "list the nodes under 'cluster:', then check them with 'selfheal doctor'"
+                    "'selfheal capacity' reads it; for other commands, list the nodes under 'cluster:'"
                 )
             } else {
                 nil

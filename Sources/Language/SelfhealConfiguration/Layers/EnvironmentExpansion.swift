@@ -70,7 +70,7 @@ struct EnvironmentExpansion {
 
     /// Expands all supported sections.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
-        self.expand(root, skipping: UnsupportedKeys.root) { UnsupportedKeys.inside($0) }
+        self.expand(root, skipping: UnsupportedKeys.root.union(["plugins"])) { UnsupportedKeys.inside($0) }
     }
 
     /// Replaces a secret file's content in a diagnostic with its reference, because a secret under the wrong key is

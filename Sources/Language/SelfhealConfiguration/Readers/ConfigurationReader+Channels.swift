@@ -17,6 +17,7 @@ extension ConfigurationReader {
         case pagerduty
         case sms
         case teams
+        case plugin
     }
 
     func channels(_ node: YAMLNode) -> [Channel] {
@@ -56,9 +57,19 @@ extension ConfigurationReader {
         case .slack: self.webhook(&reader, isChat: true).map { .slack($0) }
         case .file: reader.requiredText("path").map { .file(path: self.directories.resolve($0)) }
         case .console: .console
+        case .plugin: self.pluginCommand(&reader).map { .plugin(command: $0) }
         case .pagerduty: self.pagerDuty(&reader)
         case .sms: self.sms(&reader)
         case .teams: self.webhook(&reader, isChat: true).map { .teams($0) }
+        }
+    }
+
+    private func pluginCommand(_ reader: inout MappingReader) -> [String]? {
+        guard reader.require("command", because: "write command: [PROGRAM, ARGUMENT]") != nil, let words = reader.texts("command") else {
+            return nil
+        }
+        return words.enumerated().map { index, word in
+            index == 0 && word.value.contains("/") ? self.directories.resolve(word) : word.value
         }
     }
 
@@ -373,6 +384,8 @@ extension ConfigurationReader.KindWord {
         case .file:
             self.table("Appends one JSON line per notification.", Key("path", .path, required: true, "The file."))
         case .console: self.table("Prints to the engine's standard error.")
+        case .plugin:
+            self.table("Runs a program for each notification.", Key("command", .command, required: true, "The program and its arguments."))
         case .pagerduty: self.table("Triggers and resolves alerts in PagerDuty.", including: [.pagerDuty])
         case .sms: self.table("Sends text messages through Twilio or an HTTP gateway.", including: [.sms])
         case .teams: self.table("Posts cards to a workflow of Microsoft Teams.", including: [.post])

@@ -98,7 +98,7 @@ extension ConfigurationReader {
             return nil
         }
         entry.roles = [role]
-        return (entry, entry.applied(to: NodeMonitor(probe: checked.probe, healthy: checked.healthy), settings))
+        return (entry, entry.applied(to: NodeMonitor(probe: checked.probe, healthy: checked.healthy, outputs: checked.outputs), settings))
     }
 
     private func probeMonitor(_ node: YAMLNode, keys: KeyTable, named defaultName: Spanned<String>?) -> MonitorEntry? {
@@ -232,7 +232,7 @@ extension ConfigurationReader {
             }
             monitor = known
         case .probe(let checked):
-            monitor = NodeMonitor(probe: checked.probe, healthy: checked.healthy)
+            monitor = NodeMonitor(probe: checked.probe, healthy: checked.healthy, outputs: checked.outputs)
             if let port = checked.probe.port(of: node), node.port(named: port) == nil {
                 self.sink.reportOnce(
                     .monitorOfNoPort(port, node.name.text, known: node.ports.keys.sorted(), at: entry.name.span)

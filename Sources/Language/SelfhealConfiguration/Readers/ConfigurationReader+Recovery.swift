@@ -46,6 +46,10 @@ extension ConfigurationReader {
                 site.manualRunbooks.append(path)
             }
         }
+        // No trigger can supply the playbook, so the runbook would stop at every start.
+        for action in missing where action.value == "ansible" && !site.defaults.contains(where: { $0.runbook.value == "ansible" && $0.name.value == "playbook" }) {
+            self.sink.report(.lacking("a playbook", for: action, help: "add 'defaults: { ansible: { playbook: PATH } }'"))
+        }
         // The built-in runbooks notify this channel.
         if !missing.isEmpty, site.channels.count == 1, var channel = site.channels.first, channel.name != "oncall" {
             channel.name = "oncall"

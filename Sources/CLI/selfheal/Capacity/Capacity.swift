@@ -1,0 +1,104 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Monitoring
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+
+struct Capacity: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "capacity",
+        abstract: "Estimate the CPU, memory and disk that the daemon needs for a configuration.",
+        discussion: """
+            --config can also name an 'infrastructure_assessment' file. The exit status is then 1 if its resources are \
+            less than twice the estimate.
+            """
+    )
+
+    /// The factor between the estimate and the resources to provide.
+    private static let headroom = 2.0
+    private static let daysWithoutRetention = 365.0
+
+    @OptionGroup var configuration: ConfigurationOption
+
+    @Option(help: "The expected number of runs per day.")
+    var runsPerDay = 10.0
+
+    @Option(help: "The output format.")
+    var format = OutputFormat.text
+
+    func validate() throws {
+        guard (0...1_000_000).contains(self.runsPerDay) else {
+            throw ValidationError("--runs-per-day must be from 0 to 1000000")
+        }
+    }
+
+    func run() throws {
+        let assessment = try Assessment(path: self.configuration.resolvedPath)
+        let workload = try assessment.map(self.workload) ?? self.workload(of: self.configuration.loadForReading())
+        let estimate = CapacityEstimate(workload)
+        let rows = [
+            (name: "CPU", key: "cpu_cores", unit: "cores", needed: estimate.cores, available: assessment?.cores),
+            ("Memory", "memory_mb", "MB", estimate.memoryMegabytes, assessment?.memoryMegabytes),
+            ("Disk", "disk_mb", "MB", estimate.diskMegabytes, assessment?.diskMegabytes),
+        ]
+        let short = rows.filter { row in row.available.map { $0 < row.needed * Self.headroom } ?? false }.map(\.key)
+        let rate = workload.probeRates.values.reduce(0, +)
+        switch self.format {
+        case .json:
+            let inputs: JSON = [
+                "nodes": .int(Int64(workload.nodes)), "probes_per_second": .double(rate), "stored_runs": .int(Int64(workload.storedRuns)),
+                "unmeasured_probes": .array(estimate.unmeasured.map { .string($0) }), "insufficient": .array(short.map { .string($0) }),
+            ]
+            Terminal.output(JSON.object(rows.map { JSONMember($0.key, .double($0.needed)) } + (inputs.members ?? [])).prettyText)
+        case .text:
+            Terminal.output("\(workload.nodes.counted("node")), \(Self.text(rate)) probes per second, \(workload.storedRuns.counted("stored run"))\n")
+            for row in rows {
+                let verdict = row.available.map { " (\(Self.text($0)) available: \(short.contains(row.key) ? "not enough" : "enough"))" }
+                Terminal.output("\(row.name):\(String(repeating: " ", count: 7 - row.name.count))\(Self.text(row.needed)) \(row.unit)\(verdict ?? "")")
+            }
+            Terminal.output("\nThese are averages while monitoring. Provide twice as much, and one core for starts, reloads and runs.")
+            if !estimate.unmeasured.isEmpty {
+                Terminal.output("The cost of these probes is assumed, not measured: \(estimate.unmeasured.joined(separator: ", ")).")
+            }
+        }
+        if !short.isEmpty {
+            throw ExitCode.negativeResult
+        }
+    }
+
+    private func workload(of configuration: SelfhealConfiguration) -> CapacityEstimate.Workload {
+        let nodes = configuration.spanningInventory.nodes
+        var workload = CapacityEstimate.Workload(nodes: nodes.count)
+        for monitor in nodes.flatMap(\.allMonitors) {
+            workload.probeRates[monitor.probe.method, default: 0] += Self.rate(every: monitor.every ?? configuration.watch.every)
+        }
+        let (retention, log) = (configuration.watch.retention, configuration.logging)
+        let days = retention.age.map { Double($0.count) / 86_400_000 } ?? Self.daysWithoutRetention
+        workload.storedRuns = min(Int(self.runsPerDay * days), retention.runs ?? .max)
+        workload.logBytes = log.file == nil ? nil : log.limitBytes.map { $0 * (log.backups + 1) }
+        return workload
+    }
+
+    /// An assessment has no monitoring settings, so the defaults apply.
+    private func workload(of assessment: Assessment) -> CapacityEstimate.Workload {
+        let rate = Self.rate(every: MonitorSettings().every)
+        return CapacityEstimate.Workload(
+            nodes: assessment.brokers + assessment.zookeepers,
+            probeRates: ["socket": Double(assessment.brokers) * rate, "zookeeper": Double(assessment.zookeepers) * rate].filter { $0.value > 0 },
+            storedRuns: Int(self.runsPerDay * Self.daysWithoutRetention)
+        )
+    }
+
+    private static func rate(every interval: Milliseconds) -> Double {
+        1_000 / Double(interval.count)
+    }
+
+    /// Formats a number with three decimals below 1, and none from 10 on.
+    private static func text(_ number: Double) -> String {
+        let scale = number < 1 ? 1_000.0 : 10
+        return number < 10 ? "\((number * scale).rounded() / scale)" : "\(Int(number.rounded()))"
+    }
+}

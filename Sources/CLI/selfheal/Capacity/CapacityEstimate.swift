@@ -1,0 +1,43 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// The resources that one daemon needs, from the costs that `scripts/bench-capacity` measures.
+struct CapacityEstimate {
+    /// What the daemon is asked to do.
+    struct Workload {
+        var nodes = 0
+        /// The probes per second, by kind.
+        var probeRates: [String: Double] = [:]
+        var storedRuns = 0
+        /// `nil` if no log file is written, or if it has no limit.
+        var logBytes: Int?
+    }
+
+    private static let idleCores = 0.001
+    /// The CPU seconds of one probe, including a plug-in's own process.
+    private static let probeSeconds = ["socket": 0.000_2, "http": 0.000_3, "nagios": 0.002]
+    private static let baseMegabytes = 40.0
+    private static let nodeMegabytes = 0.01
+    private static let emptyStoreMegabytes = 0.1
+    private static let storedNodeMegabytes = 0.000_3
+    private static let runMegabytes = 0.05
+
+    let cores: Double
+    let memoryMegabytes: Double
+    let diskMegabytes: Double
+    /// The kinds of probe whose cost was not measured, and was taken from a similar kind.
+    let unmeasured: [String]
+
+    init(_ workload: Workload) {
+        let nodes = Double(workload.nodes)
+        self.cores = workload.probeRates.reduce(Self.idleCores) { sum, probes in
+            let similar = ["plugin", "ssh"].contains(probes.key) ? "nagios" : "http"
+            return sum + probes.value * (Self.probeSeconds[probes.key] ?? Self.probeSeconds[similar] ?? 0)
+        }
+        self.memoryMegabytes = Self.baseMegabytes + nodes * Self.nodeMegabytes
+        self.diskMegabytes =
+            Self.emptyStoreMegabytes + nodes * Self.storedNodeMegabytes + Double(workload.storedRuns) * Self.runMegabytes
+            + Double(workload.logBytes ?? 0) / 1_048_576
+        self.unmeasured = workload.probeRates.keys.filter { Self.probeSeconds[$0] == nil }.sorted()
+    }
+}
