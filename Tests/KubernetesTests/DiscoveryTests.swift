@@ -136,7 +136,7 @@ extension OnKubernetes {
             """,
         ])
         let status = try await project.run("run", "one.yaml")
-        #expect(status.status == 0 && status.output.contains("the pod discovered/kafka-2 is ready"), "\(status)")
+        #expect(status.status == 0 && status.complaint.contains("the pod discovered/kafka-2 is ready"), "\(status)")
         let daemon = try Running(project.arguments(["serve"]))
         defer { daemon.signal(SIGKILL) }
         try await daemon.says("monitoring 3 nodes")

@@ -36,12 +36,12 @@ extension OnKubernetes {
             let run = try Running(project.arguments(["run", "builtin:rolling_restart_kafka", "--param", "between=0s"]))
             // The run takes two minutes, and each wait has a time limit of its own.
             let outcome = try await namespace.withKubelet(pods: 3) {
-                try await run.writes("(uid \(before[2]))")
+                try await run.says("(uid \(before[2]))")
                 return try await run.end()
             }
-            #expect(outcome.status == 0, "\(outcome)")
+            #expect(outcome.status == 0 && !outcome.complaint.contains("warning["), "\(outcome)")
             // The controller, which is the first pod, goes last.
-            let evicted = outcome.output.matches(of: /was evicted \(uid ([0-9a-f-]+)\)/).map { String($0.1) }
+            let evicted = outcome.complaint.matches(of: /was evicted \(uid ([0-9a-f-]+)\)/).map { String($0.1) }
             #expect(evicted == [before[1], before[2], before[0]])
             #expect(try (0..<3).allSatisfy { try !before.contains(namespace.uid("kafka-\($0)") ?? "") })
         }
@@ -54,12 +54,12 @@ extension OnKubernetes {
             let project = try namespace.project(brokers, files: files)
             let uid = try namespace.uid("kafka-0")
             let doctor = try await project.run("doctor")
-            #expect(doctor.output.contains("the pod refusals/kafka-0 can be restarted"), "\(doctor)")
+            #expect(doctor.output.contains("3 pods can be restarted"), "\(doctor)")
 
             let refused = try await project.run("run", "restart.yaml")
-            #expect(refused.status != 0 && refused.output.contains("disruption budget"), "\(refused)")
+            #expect(refused.status != 0 && refused.complaint.contains("disruption budget"), "\(refused)")
             let started = try await project.run("run", "start.yaml")
-            #expect(started.status == 0 && started.output.contains("already running"), "\(started)")
+            #expect(started.status == 0 && started.complaint.contains("already running"), "\(started)")
             let stopped = try await project.run("run", "stop.yaml")
             #expect(stopped.status != 0 && stopped.complaint.contains("but not stopped"), "\(stopped)")
 
@@ -73,7 +73,7 @@ extension OnKubernetes {
             let crash = #"{"name":"kafka","image":"","imageID":"","ready":false,"restartCount":5,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}"#
             try namespace.api("PATCH", "pods/kafka-0/status", #"{"status":{"containerStatuses":[\#(crash)]}}"#)
             let revived = try await project.run("run", "start.yaml")
-            #expect(revived.status == 0 && revived.output.contains("was evicted"), "\(revived)")
+            #expect(revived.status == 0 && revived.complaint.contains("was evicted"), "\(revived)")
         }
 
         @Test func `a daemon that is killed during an eviction does not evict the new pod`() async throws {
@@ -114,7 +114,7 @@ extension OnKubernetes {
             let old = try #require(try namespace.uid("kafka-0"))
             let run = try Running(project.arguments(["run", "one.yaml"]))
             defer { run.signal(SIGKILL) }
-            try await run.writes("disruption budget")
+            try await run.says("disruption budget")
 
             run.signal(SIGSTOP)
             let token = try namespace.token()
@@ -131,7 +131,7 @@ extension OnKubernetes {
             run.signal(SIGCONT)
             let outcome = try await run.end()
             // The new pod is pending, so the budget would not have protected it.
-            #expect(outcome.status == 0 && outcome.output.contains("(uid \(old))"), "\(outcome)")
+            #expect(outcome.status == 0 && outcome.complaint.contains("(uid \(old))"), "\(outcome)")
             #expect(try namespace.uid("kafka-0") == new)
             #expect(try runProgram("/bin/grep", ["-rqF", token, "\(project.directory)/.selfheal"]) == 1)
         }
@@ -146,7 +146,7 @@ extension OnKubernetes {
                 return try await Selfheal.run(project.arguments(["run", "builtin:scale_statefulset"] + parameters))
             }
             let refused = try await scale(to: 2)
-            #expect(refused.status != 0 && refused.output.contains("may hold replicas"), "\(refused)")
+            #expect(refused.status != 0 && refused.complaint.contains("may hold replicas"), "\(refused)")
             #expect(try namespace.field("spec.replicas", of: "statefulsets/kafka") == "4")
             let down = try await scale(to: 3)
             #expect(down.status == 0, "\(down)")

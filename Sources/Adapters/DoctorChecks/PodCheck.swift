@@ -19,8 +19,11 @@ package enum PodCheck {
         do {
             for node in inventory.nodes {
                 if let pod = node.pod {
-                    findings.append(try await self.finding(about: pod, of: node.name.text, client))
+                    findings += try await self.problem(with: pod, of: node.name.text, client).map { [$0] } ?? []
                 }
+            }
+            if findings.isEmpty, case let count = inventory.nodes.count(where: { $0.pod != nil }), count > 0 {
+                findings.append(Finding("kubernetes", .note, "\(count.counted("pod")) can be restarted"))
             }
         } catch {
             findings.append(Finding("kubernetes", .wrong, message: error.message))
@@ -29,11 +32,11 @@ package enum PodCheck {
         return findings
     }
 
-    private static func finding(
-        about pod: PodName,
+    private static func problem(
+        with pod: PodName,
         of node: String,
         _ client: KubernetesClient
-    ) async throws(KubernetesError) -> Finding {
+    ) async throws(KubernetesError) -> Finding? {
         guard let state = try await client.state(of: pod) else {
             return Finding(node, .wrong, "the pod \(pod) does not exist", remedy: "correct the node's 'pod' or 'host'")
         }
@@ -44,6 +47,6 @@ package enum PodCheck {
             let remedy = "allow the account to 'create' pods/eviction in the namespace '\(pod.namespace)'"
             return Finding(node, .wrong, "the pod \(pod) may not be evicted", remedy: remedy)
         }
-        return Finding(node, .fine, "the pod \(pod) can be restarted")
+        return nil
     }
 }

@@ -72,7 +72,10 @@ package struct KubernetesClient: Sendable {
     /// Returns an object, or `nil` if it does not exist.
     package func object(at path: String) async throws(KubernetesError) -> JSON? {
         let reply = try await self.send("GET", path)
-        return reply.status == 404 && reply.json["reason"] == "NotFound" ? nil : try reply.get()
+        guard reply.status != 404 || reply.json["reason"] != "NotFound" else {
+            return .none
+        }
+        return try reply.get()
     }
 
     /// Returns all objects of a collection that have the selected labels, and the version to watch from.

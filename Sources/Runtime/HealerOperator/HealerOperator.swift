@@ -146,10 +146,10 @@ package struct HealerOperator: Sendable {
     private func report(_ condition: Condition, readyReplicas: Int64, of healer: KafkaHealer) async throws(KubernetesError) {
         let state = JSON.string(condition.isReady ? "True" : "False")
         let last = healer.json["status"]?["conditions"]?[0]
-        let since = last?["status"] == state ? last?["lastTransitionTime"] : nil
+        let since = last?["status"] == state ? last?["lastTransitionTime"]?.stringValue : nil
         let ready: JSON = [
             "type": "Ready", "status": state, "reason": .string(condition.reason), "message": .string(condition.message),
-            "lastTransitionTime": since ?? .string(CivilDateTime(unixMilliseconds: SystemWallClock().now.milliseconds).rfc3339),
+            "lastTransitionTime": .string(since ?? CivilDateTime(unixMilliseconds: SystemWallClock().now.milliseconds).rfc3339),
         ]
         let status: JSON = [
             "observedGeneration": healer.json["metadata"]?["generation"] ?? 0, "readyReplicas": .int(readyReplicas),

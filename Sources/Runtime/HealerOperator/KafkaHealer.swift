@@ -60,7 +60,7 @@ struct KafkaHealer {
             files[path]?.stringValue.map { .success(Array($0.utf8)) } ?? .failure(.init(reason: "it is not in 'runbooks'", isMissing: true))
         }
         let text = SourceFile(path: Self.configurationFile, text: files[Self.configurationFile]?.stringValue ?? "")
-        let loaded = SelfhealConfiguration.load(.parse(text, features: .configuration), from: sources, baseDirectory: ".")
+        let loaded = SelfhealConfiguration.load(.parse(text, features: .configuration), from: sources, baseDirectory: ".", leavingOutIncompleteChannels: true)
         let error = loaded.diagnostics.first { diagnostic in
             // The codes from 500 on judge the nodes, which only the daemon can discover.
             diagnostic.severity == .error && !loaded.isAboutMissingValue(diagnostic)

@@ -37,6 +37,10 @@ struct InventoryNeeds {
     }
 
     func unmet(by state: PlanState, _ targets: PlanPreview.TargetPreview?) -> [UnmetNeed] {
+        // A step that the parameters turn off needs nothing.
+        if let when = state.when, when.cel.freeNames == ["parameters"], case .bool(false) = self.context.evaluate(when) {
+            return []
+        }
         var nodes = (targets?.candidates ?? []).compactMap { self.context.inventory[$0] }
         if case .zookeeper? = state.action.probe, case .computed = targets {
             // A runbook for several kinds of cluster does not reach its ZooKeeper steps without ZooKeeper.
