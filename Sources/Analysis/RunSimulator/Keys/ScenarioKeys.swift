@@ -47,6 +47,11 @@ extension KeyTable {
                 "Probe results that the simulator cannot derive. The matching entry with the latest 'from' applies."
             ),
             Key(
+                "probe_results",
+                .list(.table(.probeResult)),
+                "Whole probe results by step, which replace those of the simulated cluster and of 'answers'."
+            ),
+            Key(
                 "scripts",
                 .map(.word(of: Scenario.Script.Effect.self)),
                 "The effect of a step's command on the brokers' disks, by step id."
@@ -148,6 +153,11 @@ extension KeyTable {
                 .word(of: Scenario.Person.Answer.self),
                 default: Scenario.Person.Answer.grant,
                 "The person's answer."
+            ),
+            Key(
+                "at_gates",
+                .map(.word(of: Scenario.Person.Answer.self)),
+                "The person's answers that differ from 'answer', by the gate's step id."
             ),
             Key("after", .distribution, "The time from the opening of a gate to the answer. Defaults to 1m."),
             Key("inputs", .map(.text), "The values that the person gives to the inputs of gates, by name."),

@@ -23,6 +23,7 @@ package struct Scenario: Hashable, Sendable {
     var outputs: [GivenOutputs] = []
     /// The answers in time order.
     package var answers: [Answer] = []
+    var probeResults: [ProbeResult] = []
     package var scripts: [Script] = []
     package var guardRails = GuardRailSettings()
     package var monitors = Monitors()
@@ -294,9 +295,16 @@ extension Scenario {
             case never
         }
 
+        struct GateAnswer: Hashable, Sendable {
+            var step: Spanned<String>
+            var answer: Answer
+        }
+
         package var name: PersonName
         package var roles: [String]
         package var answer: Answer
+        /// The gates at which the answer differs.
+        var atGates: [GateAnswer] = []
         /// The delay after the gate opens.
         package var after: DurationDistribution
         var inputs: [GivenValue] = []

@@ -60,7 +60,7 @@ extension ScenarioReader {
         return nodes.compactMap { self.word($0, for: "while", fields) }
     }
 
-    private func word<Word: RawRepresentable<String> & CaseIterable>(
+    func word<Word: RawRepresentable<String> & CaseIterable>(
         _ node: YAMLNode,
         for key: String,
         _ fields: ScenarioFields

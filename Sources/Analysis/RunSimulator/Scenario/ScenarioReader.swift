@@ -78,6 +78,7 @@ package struct ScenarioReader {
         scenario.outputs = self.outputs(fields)
         scenario.commandOverrides = fields.elements("commands").compactMap { self.commandOverride($0, nodes) }
         scenario.answers = self.answers(fields.elements("answers"), nodes)
+        scenario.probeResults = fields.elements("probe_results").compactMap { self.probeResult($0, nodes) }
         let scripts = fields.named("scripts")
         scenario.scripts = scripts.compactMap { self.script($0, fields) }
         scenario.guardRails = fields.take("guard_rails").map(self.guardRails) ?? scenario.guardRails
@@ -302,6 +303,11 @@ package struct ScenarioReader {
         let after = fields.length("after")
         var person = Scenario.Person(name: PersonName(pair.key.text), roles: roles, answer: answer ?? .grant)
         person.after = after ?? person.after
+        person.atGates = fields.named("at_gates").compactMap { pair in
+            self.word(pair.value, for: pair.key.text, fields).map {
+                Scenario.Person.GateAnswer(step: Spanned(pair.key.text, at: pair.key.span), answer: $0)
+            }
+        }
         person.chance = fields.chance()
         person.inputs = self.values(fields.named("inputs"), fields)
         return person

@@ -5,13 +5,20 @@ import Monitoring
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookSource
 
 /// Executes the machine's effects in the simulated cluster.
 extension Simulation {
     mutating func perform(_ effect: RunEffect) {
         switch effect {
-        case .observe(let request, let nodes): self.observe(request, nodes: nodes)
-        case .probe(let request, let order): self.ask(request, order)
+        case .observe(let request, let nodes):
+            let step = self.resultStep(for: request)
+            self.observe(request, nodes: nodes)
+            self.healthChecks[request]?.resultStep = step
+        case .probe(let request, let order):
+            let step = self.resultStep(for: request)
+            self.ask(request, order)
+            self.healthChecks[request]?.resultStep = step
         case .act(let act): self.queue.add(.begins(act), at: self.now)
         case .inquire(let act):
             preconditionFailure("the engine of a rehearsal has one life and never asks after \(act.effect)")
@@ -115,7 +122,7 @@ extension Simulation {
         let deadline = gate.deadline.elapsed(since: self.now)
         let votes = gate.needed == 1 ? "1 approval" : "\(gate.needed) approvals"
         self.note(.gate, step: gate.step, "waiting for \(votes) from \(from) (timeout \(deadline)): \(gate.message)")
-        for person in self.scenario.people
+        for person in self.scenario.people.map({ $0.answering(at: gate.step.stepName) })
         where person.answer != .never && person.mayAnswer(gate) && self.generator.happens(person.chance) {
             let moment = self.now + self.generator.length(in: person.after)
             self.queue.add(.votes(gate.step, person), at: moment)
@@ -236,6 +243,12 @@ extension Action {
 }
 
 extension Scenario.Person {
+    fileprivate func answering(at gate: StepName) -> Self {
+        var person = self
+        person.answer = self.atGates.first { $0.step.value == gate.text }?.answer ?? self.answer
+        return person
+    }
+
     fileprivate func mayAnswer(_ gate: Gate) -> Bool {
         gate.from.contains { approver in
             switch approver {

@@ -20,7 +20,7 @@ extension Simulation {
             return .overrideOfUnknownStep(step.value, self.plan.runbook, at: step.span, known: known)
         }
         let scripts = self.scenario.scripts.map(\.step).filter { !names.contains($0.value) }
-        return commandOverrides + self.strayOutputs() + self.strayInputs()
+        return commandOverrides + self.strayOutputs() + self.strayInputs() + self.strayResultSteps()
             + scripts.map { .scriptOfNoStep($0.value, self.plan.runbook, at: $0.span, known: names) }
     }
 

@@ -117,14 +117,17 @@ extension Simulation {
         guard let healthCheck = self.healthChecks.removeValue(forKey: request) else {
             return
         }
-        let reports =
+        var reports =
             healthCheck.order.targets.isEmpty
             ? healthCheck.reports
             : healthCheck.order.targets.compactMap { target in healthCheck.reports.first { $0.target == target } }
+        if !healthCheck.isObservation {
+            reports = self.addingScriptedOutput(to: reports, answering: request)
+        }
+        reports = self.applyingProbeResults(to: reports, of: healthCheck)
         self.handle(
             healthCheck.isObservation
-                ? .observed(request, reports: reports, at: self.now)
-                : .probed(request, reports: self.addingScriptedOutput(to: reports, answering: request), at: self.now)
+                ? .observed(request, reports: reports, at: self.now) : .probed(request, reports: reports, at: self.now)
         )
     }
 

@@ -84,6 +84,9 @@ package struct Simulation {
     var admission: Admission?
     var ledger = ChangeLedger()
     var healthChecks: [RequestID: HealthCheck] = [:]
+    var probeCounts: [ProbeSite: Int] = [:]
+    /// The facts that `probe_results` last gave for each node's monitors.
+    var givenObservations: [NodeName: [String: Fact]] = [:]
     var acts: [EffectID: RunningAction] = [:]
     var gates: [StepKey: Gate] = [:]
     private var escalations = SimulatedEscalations()
@@ -115,6 +118,8 @@ package struct Simulation {
         var missing: Int
         /// The step of an ssh probe whose output `commands` may give.
         var step: StepName?
+        /// The step whose `probe_results` apply.
+        var resultStep: StepName?
     }
 
     struct RunningAction: Sendable {
