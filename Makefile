@@ -3,6 +3,7 @@
 # make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
 # make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
 # make test-failover   runs every fault story of the failover with etcd and with Consul (docs/failover.md)
+# make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/diagnose.md)
 # make test            runs every test, including those with real servers
 # make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/lab.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/install.md)
@@ -23,7 +24,7 @@
 #                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover check build release install package test-package bench bench-watch bench-trigger bench-web bench-ha bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-package bench bench-watch bench-trigger bench-web bench-ha bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
 CASE ?= quorum
@@ -48,6 +49,10 @@ test-failover: packages-test
 	$(SWIFT) build --product selfheal
 	scripts/failover-lab all
 	scripts/failover-lab --consul all
+
+test-diagnosis: packages-test
+	$(SWIFT) build --product selfheal
+	scripts/diagnosis-lab --oom
 
 incidents: packages-demo
 	$(SWIFT) build --product selfheal

@@ -166,6 +166,20 @@ let package = Package(
             ]
         ),
         module("Analysis/RunReports", ["Monitoring", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource"]),
+        module(
+            "Analysis/RootCauses",
+            [
+                "CELExpressions", "KeyTables", "RunPlan", "RunReports", "RunVocabulary", "RunbookLanguage",
+                "RunbookSource", "RunbookYAML",
+            ]
+        ),
+        module(
+            "Analysis/IncidentReports",
+            [
+                "RootCauses", "RunCore", "RunPlan", "RunReports", "RunSimulator", "RunVocabulary", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML",
+            ]
+        ),
         module("Analysis/RunReplay", ["RunCore", "RunPlan", "RunVocabulary"]),
 
         // Runtime: journals events and starts effects.
@@ -184,6 +198,13 @@ let package = Package(
             [
                 "CLinux", "CronCalendar", "Crypto", "CurlTransfer", "RunReports", "RunStorage", "RunVocabulary",
                 "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
+            ]
+        ),
+        module(
+            "Runtime/NodeDiagnosis",
+            [
+                "CurlTransfer", "Doctor", "HostCommands", "LiveProbes", "Monitoring", "Probes", "RootCauses", "RunCore",
+                "RunPlan", "RunVocabulary", "SSHClient", "SelfhealConfiguration", "SystemIO",
             ]
         ),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
@@ -216,18 +237,18 @@ let package = Package(
             [
                 "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
                 "HTTPRequests", "HostCommands", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient",
-                "Outbox", "PostgresStorage", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
-                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML",
-                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
+                "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource",
+                "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
                 "Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "HTTPService", "Leadership", "Logging",
-                "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RunCore", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
-                "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
+                "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RootCauses", "RunCore", "RunPlan",
+                "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration",
+                "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -294,12 +315,13 @@ let package = Package(
             [
                 "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
                 "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "HostCommands",
-                "InventoryImport", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "Leadership",
-                "LiveProbes", "Logging", "Monitoring", "Notifications", "Outbox", "Probes", "ProjectFiles", "RunCore",
-                "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
-                "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
+                "IncidentReports", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer",
+                "Leadership", "LiveProbes", "Logging", "Monitoring", "NodeDiagnosis", "Notifications", "Outbox",
+                "Probes", "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports",
+                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
+                "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient",
+                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO",
+                "WebAPI",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -392,6 +414,13 @@ let package = Package(
         tests("ControlSocketTests", ["ControlSocket"]),
         tests("CronCalendarTests", ["CronCalendar", "RunVocabulary"]),
         tests("CurlTransferTests", ["CurlTransfer", "RunVocabulary", "TestSupport"]),
+        tests(
+            "DiagnosisTests",
+            [
+                "CurlTransfer", "RootCauses", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "TestSupport",
+                "selfheal",
+            ]
+        ),
         tests("DoctorTests", ["Doctor", "RunVocabulary"]),
         tests(
             "EngineSimulationTests",

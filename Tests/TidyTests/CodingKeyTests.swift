@@ -95,7 +95,7 @@ import Testing
     ///
     /// Those of other modules only travel between processes of one version.
     private static let modules = [
-        "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunStorage", "SQLiteStorage", "Monitoring",
+        "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunStorage", "SQLiteStorage", "Monitoring", "RootCauses",
     ]
 
     private static func declarations(in file: Repository.File) -> [Declaration] {

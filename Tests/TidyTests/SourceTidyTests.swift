@@ -11,6 +11,7 @@ import Testing
         "RunbookCompiler", "RunCore", "KeyTables",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
         "RunReplay", "RunReports", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage",
+        "RootCauses", "IncidentReports",
         "ControlAPI", "InventoryImport", "Outbox",
     ]
 

@@ -41,6 +41,7 @@ struct Selfheal: AsyncParsableCommand {
                     LoginLink.self, AuditCommand.self,
                 ]
             ),
+            CommandGroup(name: "Incidents", subcommands: [Diagnose.self, Report.self]),
             CommandGroup(name: "Backups", subcommands: [BackupCommand.self, Restore.self]),
             CommandGroup(name: "Lab", subcommands: [Lab.self]),
         ]

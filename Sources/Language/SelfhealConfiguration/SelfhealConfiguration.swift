@@ -35,6 +35,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var highAvailability = HighAvailabilitySettings()
     package var backup = BackupSettings()
     package var takeover = TakeoverSettings()
+    package var diagnosis = DiagnosisSettings()
     /// Whether any user may vote in another person's name.
     ///
     /// This is only for the lab.
@@ -295,6 +296,7 @@ extension SelfhealConfiguration {
             \Self.watch,
             "The pruning of finished runs. By default they are kept forever."
         ),
+        Key("diagnosis", section: DiagnosisSettings.keys, \Self.diagnosis, "The search for the causes of failures."),
         Key("store", .table(storeKeys), "The location of the store."),
         Key("high_availability", .table(.highAvailability), "Several daemons that share one store."),
         Key("disaster_recovery", .table(.disasterRecovery), "Backups, and takeover by a standby in another site."),

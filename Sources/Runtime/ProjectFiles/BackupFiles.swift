@@ -24,7 +24,7 @@ package enum BackupFiles {
         let hostKeys = (logins + logins.flatMap { ($0.jumps ?? []).map(\.access) }).compactMap(\.knownHosts)
         let paths =
             sources + runbooks.filter(self.isStored).flatMap { RunbookFile.load($0).files.map(\.path) }
-            + runbooks.compactMap(TestFiles.beside) + hostKeys
+            + runbooks.compactMap(TestFiles.beside) + hostKeys + configuration.diagnosis.rules
         return Set(paths).filter(self.isStored).sorted()
     }
 

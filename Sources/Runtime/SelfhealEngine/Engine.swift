@@ -60,6 +60,8 @@ package final class Engine: Sendable {
     let keyedStarts: KeyedStarts
     let changeFeed = ChangeFeed()
     let runViews = RunViewCache()
+    /// The runs whose diagnosis is running.
+    let diagnosing = Mutex<Set<RunID>>([])
     /// A voter's answer is predicted from the run's state, which another vote must not change in between.
     let votes = RunTurns()
     /// Orders the start of a run's driver and the direct writes to its journal.

@@ -36,6 +36,7 @@ extension Console {
         var query = shown("step").map { "?step=\($0.percentEncoded)" } ?? ""
         if let gate {
             fields["gate"] = Self.fields(of: gate, in: visit.form)
+            fields["diagnosis"] = run.diagnosis.map { Fields($0) }
             fields["properties"] = Fields(try await self.control.properties(of: .run(id), as: visit.principal))
             query = "?step=\(gate.step.percentEncoded)&digest=\(gate.digest.percentEncoded)&seen=\(seen)"
         }

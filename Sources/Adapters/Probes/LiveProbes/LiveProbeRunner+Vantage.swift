@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Probes
-import RunCore
-import RunPlan
+package import RunCore
+package import RunPlan
 import RunVocabulary
 import SSHClient
 
@@ -111,7 +111,7 @@ extension LiveProbeRunner {
 
 extension ProbeRequest.Question {
     /// Returns the node's own port that the probe connects to.
-    fileprivate func port(of node: Node) -> UInt16? {
+    package func port(of node: Node) -> UInt16? {
         let name: String? =
             switch self {
             case .tcp(let port): port

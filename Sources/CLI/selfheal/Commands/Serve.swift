@@ -88,6 +88,7 @@ struct Serve: AsyncParsableCommand {
                 logger: Logger(clock: engine.clock) { log.add($0) },
                 observer: { ServiceObserver(run: $0, log: log) },
                 nextRun: { RunNaming.fresh() },
+                diagnose: { try await Diagnose.triggeredRun($0, $1, isUp: $2) },
                 manager: manager,
                 source: Daemon.Source(
                     loaded: loaded.state,

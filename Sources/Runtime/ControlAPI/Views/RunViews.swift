@@ -108,6 +108,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var summary: RunEntry
     /// The reason that a trigger started it, with the values at that time.
     package var cause: String?
+    package var diagnosis: DiagnosisDetail?
     /// The reason for its outcome.
     package var reason: String?
     package var parameters: [String: String]
@@ -156,6 +157,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case summary = "summary"
         case cause = "cause"
+        case diagnosis = "diagnosis"
         case reason = "reason"
         case parameters = "parameters"
         case steps = "steps"

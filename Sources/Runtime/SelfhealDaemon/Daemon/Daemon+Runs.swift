@@ -47,6 +47,7 @@ extension Daemon {
                     "run \(run) of '\(name)' started: \(launch.reason)",
                     self.about(run.text)
                 )
+                self.requestDiagnosis(of: binding)
             }
             await self.ended(run, of: name, outcome)
             self.logFailure(observer)

@@ -6,6 +6,7 @@ import HTTPService
 package import Logging
 import Monitoring
 import Peers
+package import RootCauses
 import RunCore
 package import RunPlan
 package import RunPorts
@@ -25,11 +26,17 @@ import SystemIO
 /// With several clusters there is one such value and task for each ``MonitorScope``. That of the default cluster starts
 /// the others, and does the work that concerns the whole daemon.
 package struct Daemon: Sendable {
+    /// Diagnoses the nodes of a run, or returns `nil` if the run names none and all of its nodes are up.
+    package typealias Diagnose =
+        @Sendable (RunBinding, SelfhealConfiguration, _ isUp: @Sendable (NodeName) -> Bool) async throws -> Diagnosis?
+
     package struct Dependencies: Sendable {
         package var logger: Logger
         /// Returns the observer for a run.
         package var observer: @Sendable (RunID) -> any RunObserver
         package var nextRun: @Sendable () -> RunID
+        /// Without it, triggered runs are not diagnosed.
+        package var diagnose: Diagnose?
         package var manager: SystemdNotifier
         /// The source from which the configuration can be reloaded.
         package var source: Source?
@@ -46,6 +53,7 @@ package struct Daemon: Sendable {
             logger: Logger,
             observer: @escaping @Sendable (RunID) -> any RunObserver,
             nextRun: @escaping @Sendable () -> RunID,
+            diagnose: Diagnose? = nil,
             manager: SystemdNotifier = SystemdNotifier(environment: [:], process: 0),
             source: Source? = nil,
             monitors: (any ProbeRunner)? = nil,
@@ -55,6 +63,7 @@ package struct Daemon: Sendable {
             self.logger = logger
             self.observer = observer
             self.nextRun = nextRun
+            self.diagnose = diagnose
             self.manager = manager
             self.source = source
             self.monitors = monitors
@@ -125,6 +134,8 @@ package struct Daemon: Sendable {
         case admit(RunID, CheckedContinuation<String?, Never>)
         /// One of the run's commands is in doubt.
         case doubted(RunID)
+        /// A trigger has started this run.
+        indirect case diagnose(RunBinding)
         /// An operator requests this run.
         case hand(ManualRun)
         /// The engine has a new configuration, and the watched runbooks have been replaced.
@@ -294,6 +305,7 @@ package struct Daemon: Sendable {
                 case .lockConflicts(let conflicts): machine.lockConflicts = conflicts
                 case .report(let notice, let failed): work.addTask { await self.send(notice, avoiding: failed) }
                 case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
+                case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
                 case .why(let runbook, let asker): asker.resume(returning: self.explain(machine, runbook))
                 }

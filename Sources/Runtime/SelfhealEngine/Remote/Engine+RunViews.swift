@@ -49,6 +49,7 @@ extension Engine {
             let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
             var detail = view.detail(of: try await self.entry(of: summary), from: line)
             detail.cause = try await self.store.value(for: StateKeys.cause(ofRun: summary.id))
+            detail.diagnosis = detail.cause == nil ? nil : try await self.diagnosisDetail(of: RunID(summary.id))
             detail.isPaging = try await self.pendingPages.exist(for: RunID(summary.id))
             detail.gates = view.gates(for: principal, in: try await self.configurationWithGroups())
             return detail

@@ -2,14 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
-import RunPlan
+package import RunPlan
 import RunVocabulary
 
 extension Plan {
     /// The plan without the approval to start that the daemon adds.
     ///
     /// A runbook's properties describe its own steps. A denied start runs none of them, and would violate every property of the form `every_path`.
-    var withoutEntryGate: Plan {
+    package var withoutEntryGate: Plan {
         let states = self[Plan.main].states
         guard self.hasEntryGate, states.first?.place == Place(line: 1, column: 1),
             states.last?.place == states.first?.place

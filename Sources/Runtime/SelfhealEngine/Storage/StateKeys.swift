@@ -3,6 +3,7 @@
 
 import AuditLog
 import Monitoring
+import RootCauses
 import RunPlan
 import RunStorage
 import RunVocabulary
@@ -38,6 +39,11 @@ enum StateKeys {
     /// The reason that a trigger started a run; no host has this name, and the key is pruned with the run.
     static func cause(ofRun run: String) -> StateKey<String> {
         StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(cause)", prefix: "cause"))
+    }
+
+    /// The diagnosis of a triggered run; no host has this name, and the key is pruned with the run.
+    static func diagnosis(ofRun run: String) -> StateKey<Diagnosis> {
+        StateKey(rebuildableJSON: self.shortened(StoreSetting.prefix(ofRun: run) + "(diagnosis)", prefix: "diagnosis"))
     }
 
     /// The last time, in Unix milliseconds, at which a daemon was monitoring.

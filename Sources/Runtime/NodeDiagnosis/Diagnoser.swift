@@ -1,0 +1,126 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import LiveProbes
+import Monitoring
+import Probes
+package import RootCauses
+import RunCore
+package import RunPlan
+package import RunVocabulary
+import SSHClient
+package import SelfhealConfiguration
+import SystemIO
+
+/// Probes nodes and their peers, and applies the diagnosis rules.
+///
+/// It changes nothing. It opens its own connections, so that a run's commands never wait behind it.
+package struct Diagnoser: Sendable {
+    /// The nodes that a diagnosis is about.
+    package struct Subjects: Sendable {
+        /// The nodes to diagnose even if they are up.
+        package var named: [NodeName]
+        /// The nodes to diagnose if they fail.
+        package var suspects: [NodeName]
+
+        package init(named: [NodeName] = [], suspects: [NodeName] = []) {
+            self.named = named
+            self.suspects = suspects
+        }
+
+        /// The nodes that a run's parameters name, and those that its runbook selects.
+        package init(of binding: RunBinding) {
+            let names = binding.parameters.values.map { NodeName($0.text) }.filter { binding.inventory[$0] != nil }
+            self.named = Set(names).sorted()
+            self.suspects = binding.plan.selectedNodes(parameters: binding.parameters, in: binding.inventory)
+        }
+    }
+
+    private static let nodeLimit = 20
+    /// The maximum number of other nodes that are probed for the quorum, rack and datacenter facts.
+    private static let peerLimit = 300
+
+    private let configuration: SelfhealConfiguration
+    private let rules: DiagnosisRules
+
+    package init(_ configuration: SelfhealConfiguration, rules: DiagnosisRules) {
+        self.configuration = configuration
+        self.rules = rules
+    }
+
+    /// Diagnoses the nodes.
+    ///
+    /// - Throws: An error if this process cannot create its clients.
+    package func diagnose(_ subjects: Subjects) async throws -> Diagnosis {
+        let inventory = self.configuration.spanningInventory
+        try DescriptorLimit.raise(forNodes: inventory.nodes.count)
+        let prober = try SocketProber()
+        let client: SSHClient
+        do {
+            client = try SSHClient()
+        } catch {
+            await prober.shutdown()
+            throw error
+        }
+        let transfer = CurlTransfer()
+        let runner = LiveProbeRunner(
+            prober: prober,
+            client: client,
+            transfer: transfer,
+            observationTimeout: self.configuration.watch.timeout,
+            requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
+            secrets: self.configuration.secrets
+        )
+        let checks = NodeChecks(
+            runner: runner,
+            prober: prober,
+            client: client,
+            inventory: inventory,
+            timeout: self.configuration.watch.timeout,
+            configPaths: self.configuration.diagnosis.configPaths
+        )
+        let diagnosis = await self.diagnose(subjects, with: checks)
+        await transfer.shutdown()
+        await client.shutDown()
+        await prober.shutdown()
+        return diagnosis
+    }
+
+    private func diagnose(_ subjects: Subjects, with checks: NodeChecks) async -> Diagnosis {
+        let inventory = checks.inventory
+        var diagnosis = Diagnosis(at: SystemWallClock().now, nodes: [])
+        var health = PeerHealth(in: inventory)
+        let monitored = Set(subjects.named + subjects.suspects).filter { inventory[$0]?.allMonitors.isEmpty == false }
+        health.observed = await checks.observe(monitored.sorted())
+        let failing = subjects.suspects.filter { health.isFailing($0) && !subjects.named.contains($0) }
+        let all = (subjects.named + failing).compactMap { inventory[$0] }
+        guard !all.isEmpty else {
+            diagnosis.notes = ["Nothing to diagnose: \(monitored.count.counted("monitored node")), none failing."]
+            return diagnosis
+        }
+        let nodes = Array(all.prefix(Self.nodeLimit))
+        if all.count > nodes.count {
+            let others = all.dropFirst(nodes.count).map(\.name).abbreviatedList
+            diagnosis.notes.append("Only the first \(nodes.count) nodes were diagnosed. Left out: \(others).")
+        }
+        let peers = health.peers(of: nodes)
+        if peers.count > Self.peerLimit {
+            diagnosis.notes.append("Only the closest \(Self.peerLimit) of \(peers.count) other nodes were probed.")
+        }
+        let (closest, observed) = (Array(peers.prefix(Self.peerLimit)), health.observed)
+        async let others = checks.observe(closest)
+        let evidence = await withTaskGroup(of: (NodeName, [String: Fact]).self) { group in
+            for node in nodes {
+                let problem = observed[node.name]?["problem"]?.text ?? ""
+                group.addTask { (node.name, await checks.facts(of: node, monitorProblem: problem)) }
+            }
+            return await group.reduce(into: [NodeName: [String: Fact]]()) { $0[$1.0] = $1.1 }
+        }
+        health.observed.merge(await others) { first, _ in first }
+        diagnosis.nodes = nodes.map { node in
+            self.rules.findings(about: node, from: health.facts(of: node).merging(evidence[node.name] ?? [:]) { $1 })
+        }
+        return diagnosis
+    }
+}

@@ -1,0 +1,64 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+package import RootCauses
+package import RunStorage
+package import RunVocabulary
+import Synchronization
+
+/// Keeps the diagnosis of a triggered run beside its journal, so that it affects neither the run nor its approvals.
+extension Engine {
+    /// The maximum number of diagnoses at once.
+    private static let diagnosisLimit = 8
+
+    /// Marks a run's diagnosis as running, and returns `false` if too many others are.
+    package func beginDiagnosis(of run: RunID) -> Bool {
+        self.diagnosing.withLock { $0.count < Self.diagnosisLimit && $0.insert(run).inserted }
+    }
+
+    /// Stores the diagnosis, if there is one.
+    package func endDiagnosis(of run: RunID, with diagnosis: Diagnosis?) async throws {
+        defer { _ = self.diagnosing.withLock { $0.remove(run) } }
+        if let diagnosis {
+            try await self.store.set(StateKeys.diagnosis(ofRun: run.text), to: diagnosis)
+        }
+    }
+
+    func diagnosisDetail(of run: RunID) async throws -> DiagnosisDetail? {
+        guard !self.diagnosing.withLock({ $0.contains(run) }) else {
+            return DiagnosisDetail(at: nil, nodes: [], notes: [])
+        }
+        guard let diagnosis = try await self.store.diagnosis(ofRun: run.text) else {
+            return nil
+        }
+        let nodes = diagnosis.nodes.map { findings in
+            DiagnosedNode(
+                node: findings.node,
+                status: findings.status,
+                causes: findings.causes.map {
+                    CauseDetail(
+                        rule: $0.rule,
+                        title: $0.title,
+                        score: $0.score,
+                        evidence: $0.evidence,
+                        recommendation: $0.recommendation
+                    )
+                },
+                unchecked: findings.unchecked.map(\.text)
+            )
+        }
+        return DiagnosisDetail(at: diagnosis.at.milliseconds, nodes: nodes, notes: diagnosis.notes)
+    }
+}
+
+extension Store {
+    package func diagnosis(ofRun run: String) async throws -> Diagnosis? {
+        try await self.value(for: StateKeys.diagnosis(ofRun: run))
+    }
+
+    /// Returns the reason that a trigger started a run, or `nil` for a manual run.
+    package func trigger(ofRun run: String) async throws -> String? {
+        try await self.value(for: StateKeys.cause(ofRun: run))
+    }
+}

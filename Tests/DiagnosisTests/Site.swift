@@ -1,0 +1,1 @@
+../WebTests/Site.swift
