@@ -3,6 +3,7 @@
 # make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
 # make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
 # make test-failover   runs every fault story of the failover with etcd and with Consul (docs/failover.md)
+# make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/diagnose.md)
 # make test            runs every test, including those with real servers
 # make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/lab.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/install.md)
@@ -17,6 +18,7 @@
 # make bench-trigger   measures the latency from an alert to its command against a server in C
 # make bench-web       measures the console and the API with 1,000 nodes and 100,000 runs, and a heal beside 200 event streams
 # make bench-ha        measures the takeover after the leader's death, and probing with 1, 2 and 3 instances
+# make bench-capacity  compares `selfheal capacity` with daemons that monitor 100, 1,000 and 10,000 nodes
 # make bench-fleet     measures commands over SSH on 20, 200 and 1,000 hosts against other clients; PEERS=DIR has their programs
 # make bench-prover    measures `selfheal verify` against spin and C, the proofs of the shipped runbooks, and the simulator's speed
 # make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
@@ -24,7 +26,7 @@
 #                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover check build release install package test-package image bench bench-watch bench-trigger bench-web bench-ha bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
 CASE ?= quorum
@@ -49,6 +51,10 @@ test-failover: packages-test
 	$(SWIFT) build --product selfheal
 	scripts/failover-lab all
 	scripts/failover-lab --consul all
+
+test-diagnosis: packages-test
+	$(SWIFT) build --product selfheal
+	scripts/diagnosis-lab --oom
 
 incidents: packages-demo
 	$(SWIFT) build --product selfheal
@@ -102,6 +108,9 @@ bench-web: packages-test
 bench-ha: packages-test release
 	SELFHEAL=$(RELEASE) scripts/ha-lab bench-takeover
 	SELFHEAL=$(RELEASE) scripts/ha-lab bench-probes
+
+bench-capacity: packages-test release
+	scripts/bench-capacity $(RELEASE)
 
 bench-fleet: packages-test
 	for product in EngineBenchmark FleetFloor; do \
