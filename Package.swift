@@ -186,6 +186,13 @@ let package = Package(
                 "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
+        module(
+            "Runtime/ExternalSources",
+            [
+                "CurlTransfer", "RunPlan", "RunVocabulary", "SSHClient", "SecretSources", "SelfhealConfiguration",
+                "SystemIO",
+            ]
+        ),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
         module(
             "Runtime/SlackApprovals",
@@ -218,16 +225,16 @@ let package = Package(
                 "HTTPRequests", "HostCommands", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient",
                 "Outbox", "PostgresStorage", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
                 "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML",
-                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
+                "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
-                "Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "HTTPService", "Leadership", "Logging",
-                "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RunCore", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
-                "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
+                "Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "ExternalSources", "HTTPService",
+                "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RunCore",
+                "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage",
+                "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -293,12 +300,12 @@ let package = Package(
             "CLI/selfheal",
             [
                 "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
-                "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "HostCommands",
-                "InventoryImport", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "Leadership",
-                "LiveProbes", "Logging", "Monitoring", "Notifications", "Outbox", "Probes", "ProjectFiles", "RunCore",
-                "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
-                "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
+                "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "ExternalSources",
+                "HostCommands", "InventoryImport", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer",
+                "Leadership", "LiveProbes", "Logging", "Monitoring", "Notifications", "Outbox", "PostgresClient",
+                "Probes", "ProjectFiles", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator",
+                "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
                 "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
             ]
         ),
@@ -392,6 +399,13 @@ let package = Package(
         tests("ControlSocketTests", ["ControlSocket"]),
         tests("CronCalendarTests", ["CronCalendar", "RunVocabulary"]),
         tests("CurlTransferTests", ["CurlTransfer", "RunVocabulary", "TestSupport"]),
+        tests(
+            "ExternalSourcesTests",
+            [
+                "CurlTransfer", "LabBrokers", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SSHClient",
+                "SelfhealConfiguration", "TestSupport", "selfheal",
+            ]
+        ),
         tests("DoctorTests", ["Doctor", "RunVocabulary"]),
         tests(
             "EngineSimulationTests",

@@ -135,6 +135,9 @@ package struct ChannelFacts: Hashable, Sendable {
             return self.check ?? Finding(self.name, .unknown, "the channel was not checked")
         }
         let names = self.missing.map { "'\($0)'" }.joined(separator: ", ")
+        if self.missing.contains(where: { $0.hasPrefix("vault:") || $0.hasPrefix("consul:") }) {
+            return Finding(self.name, .wrong, "\(names) cannot be read, so this channel cannot send notifications")
+        }
         let remedy = "export it before starting selfheal; under systemd, use 'EnvironmentFile='"
         return Finding(
             self.name,

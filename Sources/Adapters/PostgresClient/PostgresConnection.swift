@@ -37,11 +37,12 @@ package final class PostgresConnection: Sendable {
             self.password = password
         }
 
-        private let password: Secret<String>?
+        let password: Secret<String>?
 
         /// The connection string, with every value quoted.
         var connectionString: String {
-            let all = self.settings + (self.password.map { [("password", $0.reveal())] } ?? [])
+            let password = RotatedPasswords[self] ?? self.password
+            let all = self.settings + (password.map { [("password", $0.reveal())] } ?? [])
             return all.map { keyword, value in
                 let bytes = value.utf8.flatMap { "\\'".utf8.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] }
                 return "\(keyword)='\(String(decoding: bytes, as: UTF8.self))'"

@@ -23,6 +23,8 @@ package struct SSHHost: Hashable, Sendable {
     /// The jump hosts, starting with the one that is reached directly.
     package var jumps: [SSHHost]
     package var identity: SSHIdentity
+    /// The source of a certificate for the key file, in place of `PATH-cert.pub`.
+    package var issuer: SSHCertificateIssuer?
     /// The timeout for name resolution, and separately for connecting and authenticating.
     package var connectTimeout: Duration
     /// Whether connections end once the host has presented its key, so that none needs to be pinned.

@@ -5,7 +5,7 @@ import Glibc
 package import RunPlan
 package import RunVocabulary
 
-/// Reads a secret at the moment when it is needed, without caching it.
+/// Reads a secret at the moment when it is needed, and never waits for a server.
 package enum SecretReading {
     package struct Problem: Error {
         package let message: String
@@ -26,6 +26,8 @@ package enum SecretReading {
             return Secret(value)
         case .file(let path):
             return try self.file(path, evenIfExposed: evenIfExposed)
+        case .external(let key):
+            return try self.cached(key)
         }
     }
 

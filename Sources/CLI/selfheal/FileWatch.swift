@@ -35,7 +35,7 @@ struct FileWatch {
 
     mutating func add(_ files: [String]) throws {
         let events = UInt32(IN_CLOSE_WRITE | IN_MOVED_TO | IN_CREATE | IN_DELETE)
-        for file in Set(files).subtracting(self.files.values.joined()) {
+        for file in Set(files).subtracting(self.files.values.joined()) where !file.hasPrefix("consul:") {
             let directory = TextFile.directory(of: file)
             let watch = inotify_add_watch(self.descriptor, directory, events)
             guard watch >= 0 else {

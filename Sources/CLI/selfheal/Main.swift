@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ExternalSources
 
 /// Parses the command line, and exits with Selfheal's exit statuses instead of the parser's.
 @main
@@ -19,7 +20,9 @@ enum Main {
             } else {
                 try command.run()
             }
+            await ExternalSources.shutDown()
         } catch {
+            await ExternalSources.shutDown()
             guard Selfheal.exitCode(for: error) == .validationFailure else {
                 Selfheal.exit(withError: error)
             }

@@ -124,8 +124,9 @@ package struct RunBinding: Hashable, Sendable, Codable {
 package enum SecretReference: Hashable, Sendable {
     case environment(String)
     case file(String)
+    case external(ExternalKey)
 
-    /// Parses `${NAME}` or `${file:PATH}`.
+    /// Parses `${NAME}`, `${file:PATH}`, `${vault:PATH#KEY}` or `${consul:KEY}`.
     ///
     /// Any other text would be the secret itself, and is rejected.
     package init?(text: String) {
@@ -135,6 +136,8 @@ package enum SecretReference: Hashable, Sendable {
         let inside = String(text.dropFirst(2).dropLast())
         if inside.hasPrefix("file:"), inside.count > 5 {
             self = .file(String(inside.dropFirst(5)))
+        } else if let key = ExternalKey(name: inside) {
+            self = .external(key)
         } else if !inside.isEmpty, inside.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }) {
             self = .environment(inside)
         } else {
@@ -146,6 +149,7 @@ package enum SecretReference: Hashable, Sendable {
         switch self {
         case .environment(let name): "${\(name)}"
         case .file(let path): "${file:\(path)}"
+        case .external(let key): "${\(key.name)}"
         }
     }
 }

@@ -64,19 +64,35 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var variables: Set<String> = []
     /// The values behind the references in the inventory, the settings and the defaults.
     package var secrets = ConfiguredSecrets()
+    package var vault: VaultSettings?
+    package var consul: ConsulSettings?
+    /// The values and layers that the configuration takes from Vault and Consul.
+    package var externalKeys: Set<ExternalKey> = []
 
     package init() {}
 
     /// Whether a running daemon can change from another configuration to this one, as far as the store is concerned.
     package func hasStore(of other: SelfhealConfiguration) -> Bool {
         self.storeDirectory == other.storeDirectory && self.storeGroup == other.storeGroup
-            && self.storePostgres == other.storePostgres && self.highAvailability == other.highAvailability
+            && self.storeWithoutPassword == other.storeWithoutPassword
+            && self.highAvailability == other.highAvailability
+    }
+
+    /// The URL of the database without the password after its user, which can be rotated.
+    private var storeWithoutPassword: String? {
+        guard let url = self.storePostgres?.reveal(), let start = url.firstRange(of: "://")?.upperBound,
+            let at = url[start...].prefix(while: { $0 != "/" }).firstIndex(of: "@"),
+            let colon = url[start..<at].firstIndex(of: ":")
+        else {
+            return self.storePostgres?.reveal()
+        }
+        return String(url[...colon] + url[at...])
     }
 
     /// Loads a configuration from a document parsed with ``YAMLFeatures/configuration``, together with its other
     /// layers.
     ///
-    /// `${NAME}` and `${file:PATH}` in values are expanded. Relative paths start at `baseDirectory`, the main file's
+    /// References such as `${NAME}` in values are expanded. Relative paths start at `baseDirectory`, the main file's
     /// directory, or at the directory of the file that contains them.
     ///
     /// Commands that send no notifications should set `leavingOutIncompleteChannels`, which omits channels whose
@@ -103,11 +119,13 @@ package struct SelfhealConfiguration: Hashable, Settings {
         guard let assembled else {
             return loaded
         }
-        var expansion = EnvironmentExpansion(sources, directories: layers.directories)
+        var expansion = EnvironmentExpansion(sources, directories: layers.directories, external: layers.external)
         var tree = expansion.expand(assembled)
         loaded.tree = tree
         loaded.expanded = expansion.expanded
         loaded.broken = expansion.broken
+        loaded.unreadExternal = expansion.unreadExternal.union(layers.consul.unread)
+        loaded.lacksLayer = !layers.consul.unread.isEmpty
         if leavingOutIncompleteChannels {
             loaded.incomplete = tree.removeIncompleteChannels(&expansion)
         }
@@ -117,23 +135,26 @@ package struct SelfhealConfiguration: Hashable, Settings {
             sink: sink,
             expanded: expansion.expanded,
             directories: layers.directories,
-            channelsLeftOut: loaded.incomplete
+            channelsLeftOut: loaded.incomplete,
+            hasVault: layers.external.sections.contains("vault")
         )
         var extraction = SecretExtraction(expansion)
         var configuration = reader.configuration(extraction.extract(from: tree))
         configuration?.secrets = extraction.secrets
         loaded.secretSpans = extraction.spans
         configuration?.variables = expansion.variables
+        configuration?.externalKeys = expansion.externalKeys.union(layers.consul.keys)
         if configuration?.highAvailability.instance == nil {
             configuration?.highAvailability.instance = sources.environment["SELFHEAL_INSTANCE"]
         }
         // Report a missing variable once, and not again as a value of the wrong type.
         var consequences = sink.diagnostics.filter { !expansion.broken.contains($0.span) }.map(expansion.masking)
-        if layers.diagnostics.hasErrors {
+        if layers.diagnostics.hasErrors || loaded.lacksLayer {
             // A missing key may be in the file that could not be read.
             consequences.removeAll { $0.code == Diagnostic.Code(103) && $0.span == tree.span }
         }
-        loaded.diagnostics = Self.unique(layers.diagnostics + expansion.diagnostics + consequences).inSourceOrder()
+        let causes = layers.diagnostics + layers.consul.diagnostics + expansion.diagnostics
+        loaded.diagnostics = Self.unique(causes + consequences).inSourceOrder()
         loaded.windowNames = reader.windowNaming.names
         loaded.configuration = loaded.diagnostics.hasErrors ? nil : configuration
         if loaded.diagnostics.hasErrors, Self.isStoreCertain(tree, layers.diagnostics, loaded.diagnostics) {
@@ -155,7 +176,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
         }
         guard let store = tree.pair("store") else {
             // An unknown section may be a misspelling of this one.
-            let sections = (tree.mapping ?? []).map(\.key.span)
+            let sections = (tree.mapping ?? []).map(\.key.span).filter { !$0.isInConsulLayer }
             return !all.contains { $0.severity == .error && sections.contains($0.span) }
         }
         // Its keys may be in several files.
@@ -239,7 +260,7 @@ extension FileFormat {
     package static let configuration = FileFormat(
         title: "Selfheal configuration",
         description:
-            "selfheal.yaml describes the cluster, the approvers and the notification channels. In a value, ${NAME} inserts an environment variable and ${file:PATH} the first line of a file. A relative path is resolved from the directory of its file.",
+            "selfheal.yaml describes the cluster, the approvers and the notification channels. In a value, ${NAME} inserts an environment variable, ${file:PATH} the first line of a file, ${vault:PATH#KEY} a secret from Vault and ${consul:KEY} a value from Consul. A relative path is resolved from the directory of its file.",
         keys: SelfhealConfiguration.keys
     )
 }
@@ -249,7 +270,7 @@ extension SelfhealConfiguration {
     static let keys = KeyTable(
         "configuration",
         [clusterKeys, engineKeys, layerKeys, compatibilityKeys].flatMap { $0 },
-        rules: [.atLeastOne(["cluster", "clusters", "include"])]
+        rules: [.atLeastOne(["cluster", "clusters", "include", "consul"])]
     )
 
     private static let clusterKeys: [Key] = [
@@ -296,6 +317,8 @@ extension SelfhealConfiguration {
             "The pruning of finished runs. By default they are kept forever."
         ),
         Key("store", .table(storeKeys), "The location of the store."),
+        Key("vault", .table(.vaultServer), "The Vault server for ${vault:PATH#KEY} and for SSH certificates."),
+        Key("consul", .table(.consulServer), "The Consul agent for ${consul:KEY} and for layers of the configuration."),
         Key("high_availability", .table(.highAvailability), "Several daemons that share one store."),
         Key("disaster_recovery", .table(.disasterRecovery), "Backups, and takeover by a standby in another site."),
         Key("security", .table(securityKeys), "Rules for approvals, sign-in, permissions, networks and the audit log."),

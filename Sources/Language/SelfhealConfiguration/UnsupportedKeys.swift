@@ -28,13 +28,16 @@ package enum UnsupportedKeys {
         "audit": "the audit log is on by default, and its settings are under 'security.audit'",
         "authentication": "use 'selfheal token create', 'selfheal login-link' or 'security.oidc'",
         "concurrent_checks": "probes always run concurrently",
+        "credentials":
+            "give each credential where it is used, such as 'kafka.sasl' or 'ssh', as \"${NAME}\", \"${file:PATH}\" or "
+            + "\"${vault:PATH#KEY}\"; the lifetime of cached ones is 'vault.cache_ttl'",
         "dashboards": "define dashboards in Grafana, from /metrics on 'http: { listen: … }'",
         "metrics": "metrics are served at /metrics on 'http: { listen: … }'",
         "plugins": "the daemon loads no plug-ins; send external measurements as alerts to 'http:'",
         "rate_limiting": "limit requests with 'security.network.rate_limiting', and runs with 'watch: { limit: … }'",
         "thresholds": "set thresholds in a monitor's 'healthy:'",
         "tls": "set the listener's certificate under 'http.tls', and its protocol under 'security.network.tls'",
-        "vault": "read secrets from the environment or a file: \"${NAME}\", \"${file:PATH}\"",
+        "vault": "configure Vault in the top-level section 'vault', and refer to a secret as \"${vault:PATH#KEY}\"",
     ]
 
     /// Returns the table entries for unsupported keys.

@@ -58,7 +58,7 @@ extension Engine {
         return try await self.stopping(binding.run) {
             try await self.execute(
                 binding,
-                secrets: try SecretReader.read(binding.secrets ?? [:]),
+                secrets: try await SecretReader.read(binding.secrets ?? [:]),
                 isFresh: true,
                 refusal: refusal,
                 log: StoreLog(store: self.store, audit: self.auditTrail, founding: founding),

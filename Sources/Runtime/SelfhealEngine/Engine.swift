@@ -344,7 +344,7 @@ package final class Engine: Sendable {
     ) async throws -> RunOutcome {
         let (binding, isFresh) = try await self.binding(of: run)
         // Read the secrets before taking the locks, so that a run without them blocks no other.
-        let secrets = try SecretReader.read(binding.secrets ?? [:])
+        let secrets = try await SecretReader.read(binding.secrets ?? [:])
         // A run that has started already holds its locks. A new run accepts no operator input while it waits for them.
         let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1, limit: 1)
         let isNew = records.isEmpty

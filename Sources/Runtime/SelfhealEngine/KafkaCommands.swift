@@ -6,6 +6,7 @@ import RunCore
 import RunPlan
 import RunPorts
 import RunVocabulary
+import SecretSources
 
 /// The interface between the engine and a `selfheal kafka` command that it runs.
 package enum KafkaCommandHandover {
@@ -28,6 +29,8 @@ struct KafkaCommands: CommandRunner {
     ) async -> CommandReport {
         do {
             return await self.base.run(try self.complete(act), on: node, onOutput: onOutput)
+        } catch let problem as SecretReading.Problem {
+            return CommandReport(.notSent(reason: "the Kafka password is unavailable: \(problem.message)"))
         } catch {
             return CommandReport(.notSent(reason: "the inventory cannot be passed to the command: \(error)"))
         }
@@ -57,15 +60,32 @@ struct KafkaCommands: CommandRunner {
         act.command = .arguments(
             [Self.program, words[1], words[2], "--\(KafkaCommandHandover.flag)"] + words.dropFirst(3)
         )
-        act.setting.input = Action.Variable(name: "", value: try JSONEncoding.encode(inventory).text)
         let broker = words.lazy.compactMap { inventory[NodeName($0)] }.first
-        if case .variable(let name) = (broker.map(inventory.cluster) ?? inventory).kafka?.login?.password,
-            let value = getenv(name)
-        {
+        let password = (broker.map(inventory.cluster) ?? inventory).kafka?.login?.password
+        if case .variable(let name) = password, let value = getenv(name) {
             act.setting.environment.append(Action.Variable(name: name, value: String(cString: value)))
             act.holdsSecrets = true
+        } else if let password, case .external = password {
+            // The command has no login for Vault, and no cache.
+            let value = try SecretReading.read(password).reveal()
+            act.setting.environment.append(Action.Variable(name: Self.passwordVariable, value: value))
+            act.holdsSecrets = true
+            inventory = Self.handingOver(password, in: inventory)
         }
+        act.setting.input = Action.Variable(name: "", value: try JSONEncoding.encode(inventory).text)
         return act
+    }
+
+    private static let passwordVariable = "SELFHEAL_KAFKA_PASSWORD"
+
+    /// Returns the inventory with ``passwordVariable`` in the place of a password.
+    private static func handingOver(_ password: SecretSource, in inventory: Inventory) -> Inventory {
+        var changed = inventory
+        if inventory.kafka?.login?.password == password {
+            changed.kafka?.login?.password = .variable(self.passwordVariable)
+        }
+        changed.members = inventory.members?.map { self.handingOver(password, in: $0) }
+        return changed
     }
 
     /// The path of this program, which after an upgrade holds the new version.

@@ -31,7 +31,7 @@ struct SSHHosts: Sendable {
         for line in access.hostKeys {
             keys.append(try Self.key(line, of: name, "its host key"))
         }
-        return SSHHost(
+        var host = SSHHost(
             name: name,
             address: access.address,
             port: port,
@@ -40,6 +40,20 @@ struct SSHHosts: Sendable {
             knownHosts: access.knownHosts,
             identity: try Self.identity(of: name, access)
         )
+        host.issuer = access.certificateRequest.map(Self.issuer)
+        return host
+    }
+
+    private static func issuer(for request: CertificateRequest) -> SSHCertificateIssuer {
+        let signer = request.signer
+        return SSHCertificateIssuer(name: "Vault", identifier: "\(signer.mount) \(signer.role) \(signer.seconds ?? 0)")
+        {
+            do throws(SecretReading.Problem) {
+                return .issued(try SecretReading.certificate(for: request))
+            } catch {
+                return .unavailable(reason: error.message)
+            }
+        }
     }
 
     private static func identity(of name: String, _ access: SSHAccess) throws(Problem) -> SSHIdentity {

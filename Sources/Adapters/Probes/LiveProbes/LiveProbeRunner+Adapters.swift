@@ -53,7 +53,7 @@ extension LiveProbeRunner {
         for argument in call.descriptor.arguments where argument.type == .secret {
             do throws(SecretReading.Problem) {
                 if let source = call[argument.name].flatMap(SecretSource.init(reference:)) {
-                    secrets[argument.name] = try SecretReading.read(source)
+                    secrets[argument.name] = try await SecretReading.fetch(source)
                 }
             } catch {
                 return ["problem": .string("cannot read '\(argument.name)': \(error.message)")]

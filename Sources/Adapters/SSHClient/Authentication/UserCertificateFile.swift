@@ -15,6 +15,16 @@ struct UserCertificateFile {
     /// A hint to show if the server refuses the login, or `nil` if there is no such file.
     private(set) var advice: String?
 
+    /// Takes the certificate from an issuer in place of the file.
+    init(from issuer: SSHCertificateIssuer) {
+        switch issuer.issue() {
+        case .issued(let line):
+            self.certificate = SSHCertificate(line: line)
+            self.advice = self.certificate?.advice(naming: "its certificate from \(issuer.name)")
+        case .unavailable(let reason): self.advice = "it has no certificate from \(issuer.name): \(reason)"
+        }
+    }
+
     init(besideKey keyPath: String) {
         let path = "\(keyPath)-cert.pub"
         let file = OwnedDescriptor(number: unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY))

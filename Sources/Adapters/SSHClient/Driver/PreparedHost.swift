@@ -81,7 +81,7 @@ final class BlockingWorkPool: Sendable {
     private func proof(for host: SSHHost) throws(SSHError) -> (proof: Credential, advice: String?) {
         switch host.identity {
         case .keyFile(let path, let passphrase):
-            let file = UserCertificateFile(besideKey: path)
+            let file = host.issuer.map { UserCertificateFile(from: $0) } ?? UserCertificateFile(besideKey: path)
             return (.keys(try self.keys.keys(for: host, path, passphrase, file.certificate)), file.advice)
         case .agent(let socket, let publicKey):
             let agent = SSHAgent(path: socket)

@@ -22,7 +22,7 @@ struct ConfigCheck: ParsableCommand {
         abstract: "Check the configuration, its included files and its environments for errors.",
         discussion: """
             It also checks the runbooks under 'watch:'. A channel whose secrets are missing on this machine is \
-            reported, but is not an error. No host is contacted.
+            reported, but is not an error. Only Vault and Consul are contacted, if it takes values from them.
 
             Exit status: 0 without errors, 1 with errors, 2 if there is no configuration.
             """

@@ -5,6 +5,7 @@ import ArgumentParser
 import CurlTransfer
 import Doctor
 import DoctorChecks
+import ExternalSources
 import Glibc
 import HostCommands
 import LiveProbes
@@ -66,6 +67,7 @@ struct DoctorCommand: AsyncParsableCommand {
         }
         let (all, incomplete) = try self.configuration.loadWithIncompleteChannels()
         let configuration = try all.selectingOrExit(self.cluster.name)
+        let sources = await ExternalSources.check(all)
         let clusters = self.cluster.name == nil ? all.perCluster : [configuration]
         async let libraries = Self.libraries()
         let store = await StoreAccess.inspect(configuration)
@@ -87,6 +89,10 @@ struct DoctorCommand: AsyncParsableCommand {
             Array(clusterIDs.dropFirst())
             + clusters.flatMap { CredentialCheck.findings(in: $0.inventory) }.filter { seen.insert($0).inserted }
             + WatchRules.findings(ofWatching: all, incomplete)
+        for source in sources {
+            let remedy = "check the server, and the login under '\(source.name):'"
+            examination.prerequisites += source.problems.map { Finding(source.name, .wrong, $0, remedy: remedy) }
+        }
         examination.prerequisites += ListenerTLS.findings(in: all)
         let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
         let limit = min(self.timeout.length, .seconds(15))

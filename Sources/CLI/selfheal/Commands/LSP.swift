@@ -75,13 +75,16 @@ struct LSP: ParsableCommand {
                     features: .configuration,
                     check: { document in
                         // Errors in its other files are shown when those are opened.
-                        SelfhealConfiguration.load(
+                        let loaded = SelfhealConfiguration.load(
                             document,
                             from: .here,
                             baseDirectory: TextFile.directory(of: document.file.path),
                             leavingOutIncompleteChannels: true
                         )
-                        .diagnostics.filter { $0.span.path == document.file.path }
+                        // Opening a file must not send credentials to the servers that it names.
+                        return loaded.diagnostics.filter {
+                            $0.span.path == document.file.path && !loaded.isAboutExternalValue($0)
+                        }
                     }
                 ),
                 .scenario: EditorLanguages.Other(

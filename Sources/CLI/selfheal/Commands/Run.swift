@@ -235,7 +235,7 @@ enum ParameterValues {
             guard let reference = SecretReference(text: String(text[text.index(after: equals)...])) else {
                 try self.refuse(
                     "'\(name)' is a secret, and other users can see the command line; write --param-file "
-                        + "\(name)=PATH, or --param '\(name)=${VARIABLE}'"
+                        + "\(name)=PATH, or --param '\(name)=${VARIABLE}' or '\(name)=${vault:PATH#KEY}'"
                 )
             }
             if case .file(let path) = reference {

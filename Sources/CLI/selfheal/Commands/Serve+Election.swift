@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import Dispatch
+import ExternalSources
 import Logging
 import RunVocabulary
 import SelfhealConfiguration
@@ -73,8 +74,13 @@ private final class FollowerFiles: Sendable {
                 continue
             }
             tried = state
-            if let (configuration, runbooks) = try? files.load(), configuration.hasStore(of: self.loaded.configuration)
+            let result = Result { try files.load() }
+            if case .failure(is ExternalLoad.Postponed) = result {
+                continue
+            }
+            if let (configuration, runbooks) = try? result.get(), configuration.hasStore(of: self.loaded.configuration)
             {
+                files.adoptSecrets(of: configuration)
                 self.state.withLock { $0 = .init(state: state, configuration: configuration, runbooks: runbooks) }
                 logger.log(
                     .info,

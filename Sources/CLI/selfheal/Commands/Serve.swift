@@ -47,9 +47,10 @@ struct Serve: AsyncParsableCommand {
 
     func run() async throws {
         let files = ServiceFiles(configuration: self.configuration, runbooks: self.files)
-        let firstState = files.firstState()
+        let firstState = await files.firstState()
         let first = try files.loadConfiguration()
         var loaded = LoadedFiles(state: firstState, configuration: first, runbooks: try files.runbooks(of: first))
+        files.adoptSecrets(of: first)
         try self.prepareLog(first)
         let target = LogTarget()
         target.adopt(self.logging(first))
@@ -97,7 +98,10 @@ struct Serve: AsyncParsableCommand {
                         try self.prepareLog(loaded.0)
                         return loaded
                     },
-                    adopted: { target.adopt(self.logging($0)) },
+                    adopted: { configuration in
+                        files.adoptSecrets(of: configuration)
+                        target.adopt(self.logging(configuration))
+                    },
                     backups: files.backupInputs
                 ),
                 giveUp: { reason in

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ExternalSources
 import Glibc
 import ProjectFiles
 import RunVocabulary
@@ -37,6 +38,7 @@ struct ConfigurationLayersOption: ParsableArguments {
         var sources = ConfigurationSources.here
         sources.overlay = self.overlay ?? Environment["SELFHEAL_ENVIRONMENT"].flatMap { $0.isEmpty ? nil : $0 }
         sources.settings = self.settings
+        sources.readExternal = ExternalLoad(waits: true).reader
         return sources
     }
 }
@@ -64,13 +66,13 @@ struct ConfigurationOption: ParsableArguments {
 
     /// Loads the configuration, or prints its diagnostics to standard error and exits with status 1 or 2.
     func load() throws -> SelfhealConfiguration {
-        try self.report(self.loadFiles()).configuration
+        try self.report(self.loadFiles()).configuration.withExternalSecrets()
     }
 
     /// Loads the configuration for a command that sends no notifications, ignoring channels whose variables are
     /// missing.
     func loadForReading() throws -> SelfhealConfiguration {
-        try self.loadWithIncompleteChannels().configuration
+        try self.loadWithIncompleteChannels().configuration.withExternalSecrets()
     }
 
     /// Loads the configuration for voting and settling, which need the users and the store but none of the daemon's
@@ -134,10 +136,12 @@ struct ConfigurationOption: ParsableArguments {
     /// Exits with status 2 if there is no file.
     func loadFiles(
         leavingOutIncompleteChannels: Bool = false,
-        environment: String? = nil
+        environment: String? = nil,
+        external: ExternalLoad? = nil
     ) throws -> LoadedConfiguration {
         var sources = self.layers.sources
         sources.overlay = environment ?? sources.overlay
+        sources.readExternal = external?.reader ?? sources.readExternal
         switch TextFile.read(self.resolvedPath) {
         case .success(let bytes):
             return SelfhealConfiguration.load(
@@ -164,6 +168,15 @@ struct ConfigurationOption: ParsableArguments {
             throw ExitCode.negativeResult
         }
         return (configuration, loaded.incomplete)
+    }
+}
+
+extension SelfhealConfiguration {
+    /// Reads the secrets that probes and requests take from Vault and Consul, and keeps them fresh.
+    fileprivate func withExternalSecrets() -> Self {
+        ExternalSources.adopt(self)
+        ExternalLoad(waits: true).prefetch(for: self)
+        return self
     }
 }
 

@@ -2,8 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ExternalSources
 import Glibc
 import Monitoring
+import PostgresClient
 import ProjectFiles
 import RunPlan
 import RunVocabulary
@@ -21,6 +23,8 @@ final class ServiceFiles: Sendable {
         var runbooks: [String] = []
         /// The configuration that was last loaded without errors, and the files that it was read from.
         var loaded: (configuration: SelfhealConfiguration, sources: [String])?
+        /// The plans of the runbooks that were last loaded without errors.
+        var plans: [Plan] = []
         var requests = 0
         /// Whether monitoring has started.
         ///
@@ -44,17 +48,46 @@ final class ServiceFiles: Sendable {
     /// noticed and causes a reload.
     ///
     /// A pipe can be read only once and does not change.
-    func firstState() -> String {
+    func firstState() async -> String {
         var status = stat()
-        if stat(self.configuration.resolvedPath, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
-            let loaded = try? self.configuration.loadFiles(leavingOutIncompleteChannels: true)
-        {
+        guard stat(self.configuration.resolvedPath, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            return self.state
+        }
+        for _ in 0..<Self.externalRounds {
+            let external = ExternalLoad(waits: false)
+            guard let loaded = try? self.loadFiles(external, leavingOutIncompleteChannels: true) else {
+                break
+            }
             self.found.withLock { found in
                 found.configuration = loaded.watchedFiles
                 found.runbooks = (loaded.configuration?.runbookPaths ?? []) + self.runbooks
             }
+            guard external.isPostponed else {
+                break
+            }
+            await external.finish()
         }
         return self.state
+    }
+
+    /// The loads that fill the cache: for the layers in Consul, the values that they refer to, and the other secrets.
+    private static let externalRounds = 4
+
+    private func loadFiles(_ external: ExternalLoad, leavingOutIncompleteChannels: Bool) throws -> LoadedConfiguration {
+        let loaded = try self.configuration.loadFiles(
+            leavingOutIncompleteChannels: leavingOutIncompleteChannels,
+            external: external
+        )
+        if let configuration = loaded.configuration {
+            external.prefetch(for: configuration)
+        }
+        return loaded
+    }
+
+    /// Makes the process use the secrets of a configuration that has taken effect.
+    func adoptSecrets(of configuration: SelfhealConfiguration) {
+        ExternalSources.adopt(configuration, servingPlans: self.found.withLock { $0.plans })
+        configuration.storePostgres.flatMap { try? PostgresURL($0) }?.adoptPassword()
     }
 
     /// Requests a reload of all files.
@@ -62,12 +95,13 @@ final class ServiceFiles: Sendable {
         self.found.withLock { $0.requests += 1 }
     }
 
-    /// A fingerprint that changes when a file changes or a reload is requested.
+    /// A fingerprint that changes when a file or an external value changes, or a reload is requested.
     var state: String {
         let found = self.found.withLock { $0 }
         // A runbook's tests determine whether it may start without approval.
         let files = found.configuration + found.runbooks + found.runbooks.compactMap(TestFiles.beside)
-        return files.map { "\($0)\t\(Self.mark($0))" }.joined(separator: "\n") + "\n\t\(found.requests)"
+        return files.map { "\($0)\t\(Self.mark($0))" }.joined(separator: "\n")
+            + "\n\t\(found.requests) \(ExternalSources.generation)"
     }
 
     private static func mark(_ path: String) -> String {
@@ -88,7 +122,12 @@ final class ServiceFiles: Sendable {
     ///
     /// In both cases, the files that it names become the watched files.
     func loadConfiguration() throws -> SelfhealConfiguration {
-        let loaded = try self.configuration.loadFiles()
+        // A running daemon never waits for Vault or Consul.
+        let external = ExternalLoad(waits: !self.found.withLock { $0.isWatching })
+        let loaded = try self.loadFiles(external, leavingOutIncompleteChannels: false)
+        guard !external.isPostponed else {
+            throw ExternalLoad.Postponed()
+        }
         self.found.withLock { $0.configuration = loaded.watchedFiles }
         let configuration = try self.configuration.report(loaded).configuration
         try BackupCommand.checkSchedule(configuration.backup)
@@ -142,7 +181,10 @@ final class ServiceFiles: Sendable {
             }
             throw ExitCode.askedWrongly
         }
-        self.found.withLock { $0.isWatching = true }
+        self.found.withLock { [plans = loaded.map(\.plan)] found in
+            found.isWatching = true
+            found.plans = plans
+        }
         return loaded
     }
 

@@ -80,14 +80,17 @@ extension Node {
 package enum SecretSource: Hashable, Sendable, Codable {
     case variable(String)
     case file(String)
+    case external(ExternalKey)
 
     private enum CodingKeys: String, CodingKey {
         case variable = "variable"
         case file = "file"
+        case external = "external"
     }
 
     private enum VariableCodingKeys: String, CodingKey { case _0 = "_0" }
     private enum FileCodingKeys: String, CodingKey { case _0 = "_0" }
+    private enum ExternalCodingKeys: String, CodingKey { case _0 = "_0" }
 }
 
 /// An ssh-agent and the one key of it that is used.

@@ -179,6 +179,8 @@ package struct SSHAccess: Hashable, Sendable, Codable {
     /// The passphrase of the key file, if it has one.
     package var passphrase: SecretSource?
     package var agent: AgentAccess?
+    /// The Vault role that signs a certificate for the key file.
+    package var signer: VaultSigner?
     /// A known-hosts file with further pinned keys.
     package var knownHosts: String?
     /// The jump hosts, starting with the one that is reached directly.
@@ -202,6 +204,7 @@ package struct SSHAccess: Hashable, Sendable, Codable {
         case identityFile = "identityFile"
         case passphrase = "passphrase"
         case agent = "agent"
+        case signer = "signer"
         case knownHosts = "knownHosts"
         case jumps = "jumps"
         case become = "become"

@@ -28,7 +28,7 @@ extension PlanParameter.Kind {
         case .bool: "true or false"
         case .duration: "a duration such as 30s"
         case .choice(let values): "one of \(values.joined(separator: ", "))"
-        case .secret: "a reference to a secret: ${VARIABLE} or ${file:PATH}"
+        case .secret: "a reference to a secret: ${VARIABLE}, ${file:PATH} or ${vault:PATH#KEY}"
         }
     }
 }

@@ -98,7 +98,7 @@ extension ProbeCall<String> {
 }
 
 extension SecretSource {
-    /// Parses the value of a secret argument: `${NAME}`, or `${file:PATH}` with an absolute path.
+    /// Parses the value of a secret argument: `${NAME}`, `${file:/PATH}`, `${vault:PATH#KEY}` or `${consul:KEY}`.
     package init?(reference: String) {
         guard reference.hasPrefix("${"), reference.hasSuffix("}") else {
             return nil
@@ -106,6 +106,8 @@ extension SecretSource {
         let name = reference.dropFirst(2).dropLast()
         if name.hasPrefix("file:/") {
             self = .file(String(name.dropFirst("file:".count)))
+        } else if let key = ExternalKey(name: String(name)) {
+            self = .external(key)
         } else if !name.isEmpty, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }) {
             self = .variable(String(name))
         } else {

@@ -52,7 +52,8 @@ extension Diagnostic {
             severity: .error,
             message: "'\(argument)' must refer to a secret, because a probe's arguments are stored with the run",
             span: span,
-            help: "write \"${NAME}\" for an environment variable, or \"${file:/path}\" with an absolute path"
+            help: "write \"${NAME}\" for an environment variable, \"${file:/path}\" with an absolute path, "
+                + "or \"${vault:PATH#KEY}\""
         )
     }
 }

@@ -115,7 +115,8 @@ extension Diagnostic {
                 ? "expressions are not allowed in the configuration"
                 : "this is not a valid reference to an environment variable",
             at: span,
-            help: "write ${NAME} with letters, digits and '_', or ${file:PATH}; for a literal '${' write '$${'"
+            help: "write ${NAME} with letters, digits and '_', ${file:PATH}, ${vault:PATH#KEY} or ${consul:KEY}; "
+                + "for a literal '${' write '$${'"
         )
     }
 

@@ -10,7 +10,7 @@ extension Diagnostic {
             524,
             "\(what) must not be written in the configuration",
             at: span,
-            help: "write ${NAME} for an environment variable, or ${file:/etc/selfheal/passphrase}"
+            help: "write ${NAME} for an environment variable, ${file:/etc/selfheal/passphrase} or ${vault:PATH#KEY}"
         )
     }
 

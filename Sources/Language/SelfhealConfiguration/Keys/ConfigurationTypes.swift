@@ -17,8 +17,11 @@ extension ValueType {
     static let port = ValueType.int(1...65_535).orVariable.named("port", label: "port")
     static let seconds = ValueType.int(1...86_400)
 
-    private static let variable = ValueType.string(matching: #"\$\{[A-Za-z_][A-Za-z0-9_]*\}"#, label: "variable")
-        .named("reference")
+    private static let variable = ValueType.string(
+        matching: #"\$\{([A-Za-z_][A-Za-z0-9_]*|(file|vault|consul):[^}]+)\}"#,
+        label: "variable"
+    )
+    .named("reference")
 
     /// This type, or a `${NAME}` that the schema cannot check.
     var orVariable: ValueType {

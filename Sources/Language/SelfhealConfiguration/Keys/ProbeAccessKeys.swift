@@ -46,7 +46,12 @@ extension KeyTable {
                 "The SASL mechanism. SCRAM does not send the password."
             ),
             Key("user", .text, required: true, "The user name."),
-            Key("password", .text, required: true, "${NAME} or ${file:PATH}. It is read for each probe."),
+            Key(
+                "password",
+                .text,
+                required: true,
+                "${NAME}, ${file:PATH} or ${vault:PATH#KEY}. It is read for each probe."
+            ),
         ]
     )
 
@@ -73,8 +78,16 @@ extension KeyTable {
                 "The URLs to which the entry applies. Scheme, host and port must be equal, and a path must be a prefix. The host * matches the 'host' of any node."
             ),
             Key("username", .text, "The user for basic authentication."),
-            Key("password", .text, "That user's password: ${NAME} or ${file:PATH}. It is read for each request."),
-            Key("token", .text, "A bearer token: ${NAME} or ${file:PATH}. It is read for each request."),
+            Key(
+                "password",
+                .text,
+                "That user's password: ${NAME}, ${file:PATH} or ${vault:PATH#KEY}. It is read for each request."
+            ),
+            Key(
+                "token",
+                .text,
+                "A bearer token: ${NAME}, ${file:PATH} or ${vault:PATH#KEY}. It is read for each request."
+            ),
             .caFile,
             Key(
                 "proxy",

@@ -3,6 +3,7 @@
 
 import KeyTables
 import RunPlan
+import RunVocabulary
 
 /// The keys of `ssh`, at the top level and in a node.
 extension KeyTable {
@@ -42,7 +43,12 @@ extension KeyTable {
             Key(
                 "passphrase",
                 .string(matching: #"^\$\{.+\}$"#, label: "text"),
-                "The passphrase of the private key. It must be ${NAME} or ${file:PATH}."
+                "The passphrase of the private key. It must be ${NAME}, ${file:PATH} or ${vault:PATH#KEY}."
+            ),
+            Key(
+                "vault",
+                .either(.table(.vaultSigner), ValueType(.bool, ["const": false], label: "`false`")),
+                "Logs in with a short-lived certificate that Vault signs for 'identity_file'."
             ),
             Key("agent", .either(.bool, .path), "Signs with an ssh-agent: true for SSH_AUTH_SOCK, or a socket."),
             Key("public_key", .text, "The agent's key to use, as in its .pub file."),

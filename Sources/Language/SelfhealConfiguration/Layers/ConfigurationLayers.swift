@@ -8,8 +8,8 @@ import RunbookYAML
 /// Merges the layers of a configuration.
 ///
 /// From lowest to highest precedence they are `base_config:`, the `include:` files in order, the file itself, the
-/// chosen environment's entry in `environments:`, that environment's own file, and `--set`. ``LayerMerge`` defines the
-/// merge rules.
+/// chosen environment's entry in `environments:`, that environment's own file, `consul.layers`, and `--set`.
+/// ``LayerMerge`` defines the merge rules.
 struct ConfigurationLayers {
     /// The maximum depth of nested includes.
     static let depthLimit = 8
@@ -31,6 +31,9 @@ struct ConfigurationLayers {
     private(set) var files: [SourceFile] = []
     private(set) var sought: [String] = []
     private(set) var environment: String?
+    private(set) var external = ExternalAccess()
+    /// The layers from Consul, whose diagnostics are kept apart because they cannot affect the store.
+    private(set) var consul = ConsulLayers()
     /// The names of the environments that have overrides, sorted.
     var environments: [String] { self.known.sorted() }
     private var known: Set<String> = []
@@ -72,6 +75,12 @@ struct ConfigurationLayers {
             self.files.append(file)
             self.directories.others[file.path] = "."
         }
+        let servers = settings.layers.reduce(tree.keeping(ExternalServers.sections)) {
+            self.override($1.keeping(ExternalServers.sections), upon: $0)
+        }
+        self.external = ExternalAccess(servers, self.sources, directories: self.directories)
+        self.consul.apply(to: &tree, from: self.external)
+        self.files += self.consul.files
         for setting in settings.layers {
             tree = self.override(self.withoutLayerKeys(setting), upon: tree)
         }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunPlan
 package import RunbookSource
 import RunbookYAML
 
@@ -19,6 +20,7 @@ package struct ConfigurationSources: Sendable {
     }
 
     package typealias Reader = @Sendable (_ path: String) -> Result<[UInt8], Unreadable>
+    package typealias ExternalReader = @Sendable (ExternalKey, ExternalServers) -> Result<String, Unreadable>
 
     /// The variables that `${NAME}` stands for.
     package var environment: [String: String]
@@ -30,6 +32,8 @@ package struct ConfigurationSources: Sendable {
     package var settings: [String]
     /// Reads a file that another one names.
     package var read: Reader
+    /// Reads a value from Vault or Consul; without it, every such value is missing.
+    package var readExternal: ExternalReader?
 
     package init(
         environment: [String: String],
@@ -74,9 +78,18 @@ package struct LoadedConfiguration: Sendable {
     var secretSpans: Set<SourceSpan> = []
     /// The scalars whose references could not be expanded.
     var broken: Set<SourceSpan> = []
+    /// The scalars that refer to a value or a layer which Vault or Consul did not provide.
+    var unreadExternal: Set<SourceSpan> = []
+    /// Whether a layer from Consul is missing, which may explain any other error.
+    var lacksLayer = false
+
+    /// Whether a diagnostic may disappear once Vault and Consul have been read.
+    package func isAboutExternalValue(_ diagnostic: Diagnostic) -> Bool {
+        self.unreadExternal.contains { $0.contains(diagnostic.span) }
+    }
 
     /// Whether a diagnostic concerns a reference that has no value in this environment.
     package func isAboutMissingValue(_ diagnostic: Diagnostic) -> Bool {
-        self.broken.contains { $0.contains(diagnostic.span) }
+        self.lacksLayer || self.broken.contains { $0.contains(diagnostic.span) }
     }
 }

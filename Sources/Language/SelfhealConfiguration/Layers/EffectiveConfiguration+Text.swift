@@ -62,7 +62,7 @@ extension EffectiveConfiguration.Origin {
     package var text: String {
         let place =
             switch self.kind {
-            case .file: "\(self.name):\(self.line)"
+            case .file, .consul: "\(self.name):\(self.line)"
             case .option: self.name
             case .default: "default"
             case .key: "from \(self.name)"

@@ -10,6 +10,8 @@ package struct EffectiveConfiguration: Hashable, Sendable {
     package struct Origin: Hashable, Sendable {
         package enum Kind: String, Hashable, Sendable {
             case file
+            /// An entry of `consul.layers`.
+            case consul
             /// `--set`, or `--environment`.
             case option
             case `default`
@@ -101,7 +103,7 @@ private struct EffectiveReading {
     private func origin(of span: SourceSpan) -> EffectiveConfiguration.Origin {
         let isReference = self.expanded.contains(span) || self.broken.contains(span)
         return EffectiveConfiguration.Origin(
-            kind: span.path.hasPrefix("--") ? .option : .file,
+            kind: span.path.hasPrefix("--") ? .option : span.isInConsulLayer ? .consul : .file,
             name: span.path,
             line: span.start.line,
             column: span.start.column,
@@ -131,7 +133,12 @@ private struct EffectiveReading {
         _ origin: EffectiveConfiguration.Origin,
         at path: [String]
     ) -> Bool {
-        if let reference = origin.reference, reference.contains("${file:") {
+        if let reference = origin.reference, reference.contains("${file:") || reference.contains("${vault:") {
+            return true
+        }
+        if let reference = origin.reference, reference.contains("${consul:"),
+            reference.split(separator: ", ").contains(where: { SecretFinder.isLikelySecret(name: String($0)) })
+        {
             return true
         }
         // A variable in the path or query of a URL is usually a token.

@@ -5,7 +5,7 @@ import RunPlan
 import RunbookSource
 import RunbookYAML
 
-/// Replaces `${NAME}` with an environment variable, and `${file:PATH}` with the first line of a file.
+/// Replaces `${NAME}`, `${file:PATH}`, `${vault:PATH#KEY}` and `${consul:KEY}` with their values.
 ///
 /// A replacement is plain text and cannot add keys or lists. Unsupported sections are not expanded, so their variables
 /// may be missing.
@@ -14,15 +14,23 @@ struct EnvironmentExpansion {
     struct Substitution {
         /// The bytes of the value in the expanded text.
         let range: Range<Int>
-        /// The name of the variable, or `file:PATH`.
+        /// The name of the variable, or the whole reference, such as `file:PATH`.
         let name: String
 
         var isFile: Bool { self.name.hasPrefix("file:") }
+        var isFromVault: Bool { self.name.hasPrefix("vault:") }
     }
 
     let environment: [String: String]
     let directories: LocalDirectories
     let read: ConfigurationSources.Reader
+    private let external: ExternalAccess
+    /// The section, `vault` or `consul`, that is being expanded.
+    private var serverSection: String?
+    /// All referenced values in Vault and Consul, whether they are expanded or read when they are needed.
+    private(set) var externalKeys: Set<ExternalKey> = []
+    /// The scalars for which Vault or Consul provided no value.
+    private(set) var unreadExternal: Set<SourceSpan> = []
     /// The files that references name, whether or not they are there.
     private(set) var secretFiles: [String] = []
     var diagnostics: [Diagnostic] = []
@@ -48,7 +56,8 @@ struct EnvironmentExpansion {
     /// The maximum size of a secret file.
     private static let secretLimit = 64 << 10
 
-    init(_ sources: ConfigurationSources, directories: LocalDirectories) {
+    init(_ sources: ConfigurationSources, directories: LocalDirectories, external: ExternalAccess) {
+        self.external = external
         self.environment = sources.environment
         self.read = sources.read
         self.directories = directories
@@ -70,7 +79,19 @@ struct EnvironmentExpansion {
 
     /// Expands all supported sections.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
-        self.expand(root, skipping: UnsupportedKeys.root) { UnsupportedKeys.inside($0) }
+        var root = self.expand(root, skipping: UnsupportedKeys.root.union(ExternalServers.sections)) {
+            UnsupportedKeys.inside($0)
+        }
+        guard var pairs = root.mapping else {
+            return root
+        }
+        for index in pairs.indices where ExternalServers.sections.contains(pairs[index].key.text) {
+            self.serverSection = pairs[index].key.text
+            pairs[index].value = self.expand(pairs[index].value, skipping: [], keeping: ["token", "secret_id"])
+        }
+        self.serverSection = nil
+        root.kind = .mapping(pairs)
+        return root
     }
 
     /// Replaces a secret file's content in a diagnostic with its reference, because a secret under the wrong key is
@@ -183,6 +204,9 @@ struct EnvironmentExpansion {
         if reference.last == UInt8(ascii: "}"), name.hasPrefix("file:"), name.utf8.count > 5 {
             return self.firstLine(of: String(name.dropFirst(5)), in: scalar, at: place)
         }
+        if reference.last == UInt8(ascii: "}"), ExternalKey.isIntended(by: name) {
+            return self.externalValue(name, in: scalar, at: place())
+        }
         guard reference.last == UInt8(ascii: "}"), Self.isName(name) else {
             let isExpression = reference.dropFirst(2).first == UInt8(ascii: "{")
             self.diagnostics.append(.badReference(isExpression: isExpression, at: place()))
@@ -199,10 +223,55 @@ struct EnvironmentExpansion {
 
     /// Records a reference that stays unexpanded and is never mixed with text.
     private mutating func noteReference(in node: YAMLNode) {
-        if let text = node.scalar?.text, text.hasPrefix("${"), text.hasSuffix("}") {
-            self.variables.insert(String(text.dropFirst(2).dropLast()))
-            self.keptVariables.insert(String(text.dropFirst(2).dropLast()))
+        guard let scalar = node.scalar, scalar.text.hasPrefix("${"), scalar.text.hasSuffix("}") else {
+            return
         }
+        let name = String(scalar.text.dropFirst(2).dropLast())
+        self.keptVariables.insert(name)
+        if !ExternalKey.isIntended(by: name) {
+            self.variables.insert(name)
+        } else if self.externalKey(name, isKept: true, at: scalar.span) == nil {
+            self.broken.insert(scalar.span)
+        }
+    }
+
+    /// Parses and records a reference, or reports why it cannot be used here.
+    private mutating func externalKey(_ name: String, isKept: Bool, at place: SourceSpan) -> ExternalKey? {
+        guard let key = ExternalKey(name: name) else {
+            self.diagnostics.append(.badExternalReference(at: place))
+            return nil
+        }
+        guard self.serverSection == nil || isKept && self.serverSection == "consul" && key.section == "vault" else {
+            self.diagnostics.append(.circularReference(key, at: place))
+            return nil
+        }
+        guard self.external.sections.contains(key.section) else {
+            self.diagnostics.append(.noServer(key.section, for: "${\(name)}", at: place))
+            return nil
+        }
+        self.externalKeys.insert(key)
+        return key
+    }
+
+    private mutating func externalValue(_ name: String, in scalar: SourceSpan, at place: SourceSpan) -> String? {
+        guard let key = self.externalKey(name, isKept: false, at: place) else {
+            return nil
+        }
+        let problem: String
+        switch self.external.read(key) {
+        case .failure(let unreadable): problem = unreadable.reason
+        case .success(let text) where text.utf8.count > Self.secretLimit:
+            problem = "it is larger than \(Self.secretLimit >> 10) KiB"
+        case .success(let text):
+            if key.section == "vault" || SecretFinder.isLikelySecret(name: name) {
+                self.secrets[scalar, default: []].append((text, "${\(name)}"))
+            }
+            return text
+        }
+        self.unreadExternal.insert(scalar)
+        self.missing[scalar, default: []].append(name)
+        self.diagnostics.append(.unreadableExternal(key, problem, at: place))
+        return nil
     }
 
     private mutating func firstLine(

@@ -107,6 +107,10 @@ extension ConfigurationReader {
         )
         access.passphrase = proof.agent == nil ? proof.passphrase : nil
         access.agent = proof.agent
+        access.signer = proof.agent == nil ? proof.signer : nil
+        if proof.agent != nil, reader.pair("agent") == nil, proof.signer != nil, let key = reader.keySpan("vault") {
+            self.sink.report(.lacking("'identity_file'", for: Spanned("vault", at: key), help: "add the key to sign"))
+        }
         access.knownHosts = knownHosts
         access.become = become
         if let jump, jump.map(\.value) != ["none"] {

@@ -106,6 +106,7 @@ extension ConfigurationReader {
         let hasOwnFile = reader.pair("identity_file") != nil
         let passphrase = reader.text("passphrase").flatMap { self.secretSource($0, "a passphrase") }
         var proof = SSHCredentials(passphrase: passphrase ?? (hasOwnFile ? nil : defaults.passphrase))
+        proof.signer = self.signer(&reader, inherited: hasOwnFile ? nil : defaults.signer)
         guard let pair = reader.pair("agent") else {
             proof.agent = hasOwnFile ? nil : defaults.agent
             proof.wantsAgent = !hasOwnFile && defaults.wantsAgent
@@ -130,13 +131,16 @@ extension ConfigurationReader {
         return proof
     }
 
-    /// Reads a secret reference, which must be exactly `${NAME}` or `${file:PATH}`.
+    /// Reads a secret reference, which must be exactly `${NAME}`, `${file:PATH}`, `${vault:PATH#KEY}` or `${consul:KEY}`.
     func secretSource(_ text: Spanned<String>, _ what: String) -> SecretSource? {
         guard text.value.hasPrefix("${"), text.value.hasSuffix("}"), text.value.utf8.count > 3 else {
             self.sink.report(.secretInConfiguration(what, at: text.span))
             return nil
         }
         let name = String(text.value.dropFirst(2).dropLast())
+        if let key = ExternalKey(name: name) {
+            return .external(key)
+        }
         if name.hasPrefix("file:"), name.utf8.count > 5 {
             return .file(self.directories.resolve(Spanned(String(name.dropFirst(5)), at: text.span)))
         }
@@ -175,6 +179,7 @@ extension ConfigurationReader {
 struct SSHCredentials {
     var passphrase: SecretSource?
     var agent: AgentAccess?
+    var signer: VaultSigner?
     /// Whether an agent is configured, even if its key is invalid, so that the error is reported once.
     var wantsAgent = false
 }

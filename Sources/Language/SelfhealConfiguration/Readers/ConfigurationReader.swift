@@ -16,6 +16,8 @@ struct ConfigurationReader {
     let directories: LocalDirectories
     /// The channels that are in the file but were removed from the tree.
     let channelsLeftOut: [IncompleteChannel]
+    /// Whether the configuration has the section `vault`.
+    var hasVault = false
     /// The nodes' requested jump hosts, collected until all hosts are known.
     let wanted = JumpRequests()
     let knownNodes = KnownNodes()
@@ -52,6 +54,8 @@ struct ConfigurationReader {
         site = reader.table.applying(self.storedKeys(&reader), to: site)
         site.settings = self.givenSettings(&reader)
         site.defaults = self.givenDefaults(&reader)
+        site.vault = reader.take("vault").flatMap(self.vault)
+        site.consul = reader.take("consul").flatMap { self.consul($0).settings }
         site.people = self.people(&reader)
         site.channels = reader.take("notifications").map(self.channels) ?? []
         // An invalid channel still counts as defined, so that it is reported only once.

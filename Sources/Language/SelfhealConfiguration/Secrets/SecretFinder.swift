@@ -92,9 +92,10 @@ struct SecretFinder {
             literal.append(self.withoutOrigin(self.withoutAuthScheme(self.bytes.indices)))
         }
         var ranges = self.secretVariables + literal.flatMap(self.outsideExpressions)
-        // `${file:…}` is meant for secrets, unless it gives a host or the key says otherwise.
+        // `${file:…}` is meant for secrets, unless it gives a host or the key says otherwise. A value from Vault is
+        // secret under any key.
         let hasPlainKey = key != "url" && key != "path" && Self.plainWords.contains(Self.words(of: key).last ?? "")
-        for file in self.substitutions where file.isFile && !hasPlainKey {
+        for file in self.substitutions where file.isFile && !hasPlainKey || file.isFromVault {
             let range = self.withoutOrigin(file.range)
             if !self.origins.contains(where: { $0.host.overlaps(range) }) { ranges.append(range) }
         }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ExternalSources
 import HTTPService
 import Logging
 import Monitoring
@@ -19,7 +20,11 @@ extension Daemon {
         guard let source = self.dependencies.source else {
             return
         }
-        guard let (configuration, runbooks) = try? source.load() else {
+        let result = Result { try source.load() }
+        guard let (configuration, runbooks) = try? result.get() else {
+            if case .failure(is ExternalLoad.Postponed) = result {
+                return
+            }
             return await self.keep("see standard error, or run 'selfheal config check'")
         }
         let old = self.engine.configuration

@@ -72,7 +72,7 @@ package struct Daemon: Sendable {
         package var state: @Sendable () -> String
         /// Reloads everything.
         ///
-        /// If it throws, the errors have been printed to standard error.
+        /// If it throws, the errors have been printed to standard error, unless the load is only postponed.
         package var load: @Sendable () throws -> (SelfhealConfiguration, [Runbook])
         /// Called when a loaded configuration takes effect.
         ///
@@ -232,6 +232,7 @@ package struct Daemon: Sendable {
             work.addTask { await whole.pruneAuditLog() }
             work.addTask { await whole.createScheduledBackups() }
             work.addTask { await whole.takeSlackVotes() }
+            work.addTask { await whole.reportExternalSources() }
             work.addTask { await self.resumeAfterTakeover() }
             work.addTask { await self.dependencies.followers?.probes.run() }
             work.addTask { await self.engine.prepareLocalCommands() }

@@ -223,6 +223,7 @@ package final class Follower: Sendable {
         let forwarding = self.forwarding.withLock { $0 }
         var page = MetricsPage(clusters: [:])
         page.leader(false)
+        page.externalSources()
         page.one(
             "selfheal_follower_probes_total",
             "counter",

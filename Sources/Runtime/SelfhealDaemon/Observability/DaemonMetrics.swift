@@ -301,6 +301,7 @@ package final class DaemonMetrics: Sendable {
         Self.others(state, moment, &page)
         self.deliveries.write(moment.channels, to: &page)
         self.backups.write(to: &page)
+        page.externalSources()
         return page.text
     }
 

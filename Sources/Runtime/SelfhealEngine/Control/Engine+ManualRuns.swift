@@ -114,7 +114,7 @@ extension Engine {
             throw ControlFailure(.invalid, Self.list(mismatches.map(\.message)))
         }
         do {
-            _ = try SecretReader.read(order.secrets ?? [:])
+            _ = try await SecretReader.read(order.secrets ?? [:])
             if !order.isAnyway,
                 let left = try await self.leftInDoubt(by: order.plan.runbook, inCluster: binding.inventory.home).first
             {

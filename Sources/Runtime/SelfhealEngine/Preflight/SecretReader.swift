@@ -5,6 +5,7 @@ import Glibc
 import RunExecutor
 import RunPlan
 import RunVocabulary
+import SecretSources
 
 /// Resolves a run's secret references.
 ///
@@ -16,11 +17,11 @@ enum SecretReader {
     /// Reads all secrets of a run.
     ///
     /// - Throws: ``EngineError`` that names each missing secret and where it was expected.
-    static func read(_ references: [String: SecretReference]) throws(EngineError) -> RunSecrets {
+    static func read(_ references: [String: SecretReference]) async throws(EngineError) -> RunSecrets {
         var values: [String: Secret<String>] = [:]
         var missing: [String] = []
         for (name, reference) in references.sorted(by: { $0.key < $1.key }) {
-            switch self.value(of: reference) {
+            switch await self.value(of: reference) {
             case .success(let value): values[name] = Secret(value)
             case .failure(let problem): missing.append("'\(name)': \(problem.message)")
             }
@@ -35,7 +36,7 @@ enum SecretReader {
         let message: String
     }
 
-    private static func value(of reference: SecretReference) -> Result<String, Problem> {
+    private static func value(of reference: SecretReference) async -> Result<String, Problem> {
         switch reference {
         case .environment(let name):
             guard let text = getenv(name) else {
@@ -43,6 +44,12 @@ enum SecretReader {
             }
             return .success(String(cString: text))
         case .file(let path): return self.contents(of: path)
+        case .external(let key):
+            do throws(SecretReading.Problem) {
+                return .success(try await SecretReading.fetch(.external(key), retrying: true).reveal())
+            } catch {
+                return .failure(Problem(message: error.message))
+            }
         }
     }
 

@@ -10,7 +10,7 @@ extension ProbeDescriptor {
         arguments: [
             ProbeArgument("port", .port, "the name or number of the targets' port", default: "main"),
             ProbeArgument("user", .text, "the database user, which should have pg_monitor", default: "postgres"),
-            ProbeArgument("password", .secret, "the password, as ${NAME} or ${file:/path}"),
+            ProbeArgument("password", .secret, "the password, as ${NAME}, ${file:/path} or ${vault:PATH#KEY}"),
             ProbeArgument("database", .text, "the database to connect to", default: "postgres"),
             ProbeArgument(
                 "sslmode",

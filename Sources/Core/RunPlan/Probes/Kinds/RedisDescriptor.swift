@@ -10,7 +10,7 @@ extension ProbeDescriptor {
         arguments: [
             ProbeArgument("port", .port, "the name or number of the targets' port", default: "main"),
             ProbeArgument("user", .text, "the ACL user, in place of the default user"),
-            ProbeArgument("password", .secret, "the password, as ${NAME} or ${file:/path}"),
+            ProbeArgument("password", .secret, "the password, as ${NAME}, ${file:/path} or ${vault:PATH#KEY}"),
         ],
         fields: [
             .answered,

@@ -1,0 +1,1 @@
+../FailoverTests/ConsulServer.swift
