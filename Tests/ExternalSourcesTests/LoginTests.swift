@@ -21,10 +21,12 @@ import Testing
         ])
         let login = try await vault.appRole(for: project, ttl: "6s", maxTTL: "9s", "refresh: 30m")
         let nodes = try sshd.sections(port: sshd.port, signer: "role: selfheal, ttl: 10s")
-        try project.write("selfheal.yaml", "\(nodes)\n\(login)\nwatch: { manual: [hello.yaml] }")
+        let listener = try ClosedPort()
+        let rest = "watch: { manual: [hello.yaml] }\nhttp: { listen: '127.0.0.1:\(listener.port)' }"
+        try project.write("selfheal.yaml", "\(nodes)\n\(login)\n\(rest)")
         let daemon = try await project.serve()
         defer { daemon.signal(SIGKILL) }
-        try await daemon.writes("web1 is up")
+        try await daemon.writes("listening on")
         let first = try await project.run("run", "hello.yaml")
         #expect(first.status == 0, "\(first)")
         let expiry = ContinuousClock.now + .seconds(11)

@@ -23,7 +23,7 @@ final class EchoServer: Sendable {
         self.server = try ScriptedServer { [log = self.log] connection, _ in
             while let request = connection.request() {
                 let path = request.head[0].split(separator: " ")[1]
-                let line = "\(path) \(request.header("Authorization") ?? "-") \(request.header("X-Site") ?? "-")"
+                let line = "\(path) \(request.header("authorization") ?? "-") \(request.header("x-site") ?? "-")"
                 log.lines.withLock { $0.append(line) }
                 connection.answer("200 OK", body: line)
             }
@@ -111,8 +111,6 @@ extension TestServer {
         try await api.receives("/up Bearer pl4nted-token-2 pl4nted-site-2")
         let shown = try await project.run("config", "show")
         #expect(shown.status == 0 && shown.output.contains("from ${vault:secret/selfheal/api#site}"), "\(shown)")
-        let gate = try Running(project.arguments(["run", "gate.yaml"]))
-        try await gate.says("--digest ")
 
         try await vault.seal()
         try await daemon.writes("source_failed")
@@ -120,6 +118,8 @@ extension TestServer {
         try await waitUntil("the notification") { project.text(of: "notices").contains("Vault is sealed") }
         let doctor = try await project.run("doctor")
         #expect(doctor.status == 1 && "\(doctor)".contains("Vault is sealed"), "\(doctor)")
+        let gate = try Running(project.arguments(["run", "gate.yaml"]))
+        try await gate.says("--digest ")
         let run = String(try #require(gate.complaint.firstMatch(of: /approve (\S+) \w+ --digest/)).1)
         for words in [["approve", run], ["freeze", "--reason", "test"], ["unfreeze"], ["runs"]] {
             let outcome = try await Selfheal.run(project.arguments(words))
@@ -245,7 +245,7 @@ extension TestServer {
         )
         let daemon = try await project.serve()
         defer { daemon.signal(SIGKILL) }
-        try await daemon.writes("db is up")
+        try await daemon.writes("is the leader")
         try database.execute("alter role selfheal password 'second-password'")
         try await vault.put("store", ["password": "second-password"])
         try await daemon.writes("the configuration was reloaded")

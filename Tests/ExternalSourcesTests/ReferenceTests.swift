@@ -36,7 +36,7 @@ import Testing
 
     @Test(arguments: [
         ("settings: { a: '${vault:secret/a#b}' }", 584, "needs the top-level section 'vault'"),
-        ("kafka: { sasl: { mechanism: PLAIN, user: a, password: '${consul:a}' } }", 584, "section 'consul'"),
+        ("kafka: { sasl: { mechanism: SCRAM-SHA-512, user: a, password: '${consul:a}' } }", 584, "section 'consul'"),
         ("ssh: { vault: { role: a } }", 584, "'ssh.vault' needs"),
         (vault + "settings: { a: '${vault:secret/a}' }", 502, "${vault:PATH#KEY}"),
         (vault + "settings: { a: '${vault:secret/../sys#a}' }", 502, "${vault:PATH#KEY}"),
@@ -66,6 +66,19 @@ import Testing
         let stored = try #require(plain.configuration?.settings.first?.value.value)
         #expect(stored.hasPrefix("https://sesame.example.com/<secret:") && !stored.hasSuffix("sesame"))
         #expect(try !#require(EffectiveConfiguration(plain, withDefaults: true)).yaml.contains("sesame"))
+    }
+
+    @Test(arguments: [("settings: { a: %s }", true), ("defaults: { heal: { a: %s } }", false)])
+    func `a run can be submitted without a value only if the daemon supplies it`(text: String, isPossible: Bool) {
+        let text = Self.vault + text.replacing("%s", with: "'${vault:a#b}'")
+        let file = SourceFile(path: "selfheal.yaml", text: "cluster: {}\n\(text)")
+        let sources = ConfigurationSources(environment: [:])
+        let loaded = SelfhealConfiguration.load(
+            .parse(file, features: .configuration),
+            from: sources,
+            baseDirectory: "."
+        )
+        #expect(loaded.configuration == nil && (loaded.forSubmittingRuns != nil) == isPossible)
     }
 
     @Test func `a layer overrides the files, and --set overrides the layer`() {

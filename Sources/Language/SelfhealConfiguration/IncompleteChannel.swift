@@ -60,7 +60,7 @@ extension YAMLNode {
         self.kind = .mapping(kept)
     }
 
-    private var scalarSpans: [SourceSpan] {
+    var scalarSpans: [SourceSpan] {
         switch self.kind {
         case .scalar(let scalar): [scalar.span]
         case .sequence(let nodes): nodes.flatMap(\.scalarSpans)

@@ -76,7 +76,7 @@ struct KafkaCommands: CommandRunner {
         return act
     }
 
-    private static let passwordVariable = "SELFHEAL_KAFKA_PASSWORD"
+    private static let passwordVariable = "KAFKA_SASL_PASSWORD"
 
     /// Returns the inventory with ``passwordVariable`` in the place of a password.
     private static func handingOver(_ password: SecretSource, in inventory: Inventory) -> Inventory {

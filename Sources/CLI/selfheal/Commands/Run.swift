@@ -70,14 +70,15 @@ struct Run: AsyncParsableCommand {
                 isQuiet: self.quiet
             )
         }
-        let all = try self.configuration.standalone(toRun: self.file) ?? self.configuration.load()
+        let (all, incomplete) = try await self.loadConfiguration()
         let configuration = try all.selectingOrExit(self.cluster.name)
         let binding = try PreparedRun.load(
             self.file,
             run: RunNaming.fresh(),
             parameters: self.parameters,
             secretFiles: self.parameterFiles,
-            configuration
+            configuration,
+            incomplete: incomplete ?? []
         ).binding
         if self.dryRun {
             await StoreState(configuration: configuration).printFreezeNotice()
@@ -99,6 +100,10 @@ struct Run: AsyncParsableCommand {
             throw ExitCode.askedWrongly
         }
         try await remoteSession.submitToDaemon(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
+        guard incomplete == nil else {
+            Terminal.printMessage("the run was not started: the daemon has stopped, and the configuration lacks values")
+            throw ExitCode.weFailed
+        }
         // No daemon holds the store, so this process becomes its engine.
         let session = try await LiveSession.open(all, isQuiet: self.quiet)
         if !self.anyway {
@@ -106,6 +111,13 @@ struct Run: AsyncParsableCommand {
         }
         try await session.begin(binding, source: self.file)
         try await session.finish(binding.run, despiteDoubt: self.anyway)
+    }
+
+    private func loadConfiguration() async throws -> (SelfhealConfiguration, [IncompleteChannel]?) {
+        if let standalone = try self.configuration.standalone(toRun: self.file) {
+            return (standalone, nil)
+        }
+        return self.dryRun ? (try self.configuration.load(), nil) : try await self.configuration.loadForRun()
     }
 }
 

@@ -69,6 +69,20 @@ struct ConfigurationOption: ParsableArguments {
         try self.report(self.loadFiles()).configuration.withExternalSecrets()
     }
 
+    /// Loads the configuration for starting a run, which a daemon can execute with its cache while Vault is down.
+    ///
+    /// `incomplete` is `nil` unless values are missing, in which case this process must not execute the run.
+    func loadForRun() async throws -> (configuration: SelfhealConfiguration, incomplete: [IncompleteChannel]?) {
+        let loaded = try self.loadFiles()
+        if loaded.lacksExternalValues, let reduced = try? self.loadFiles(leavingOutIncompleteChannels: true),
+            let configuration = reduced.forSubmittingRuns, await RemoteSession(configuration, isQuiet: true).isWatched()
+        {
+            Terminal.printMessage("note: some values cannot be read from Vault or Consul; the daemon uses its own")
+            return (configuration, reduced.incomplete)
+        }
+        return (try self.report(loaded).configuration.withExternalSecrets(), nil)
+    }
+
     /// Loads the configuration for a command that sends no notifications, ignoring channels whose variables are
     /// missing.
     func loadForReading() throws -> SelfhealConfiguration {
