@@ -201,6 +201,13 @@ let package = Package(
             ]
         ),
         module(
+            "Runtime/ExternalSources",
+            [
+                "CurlTransfer", "RunPlan", "RunVocabulary", "SSHClient", "SecretSources", "SelfhealConfiguration",
+                "SystemIO",
+            ]
+        ),
+        module(
             "Runtime/NodeDiagnosis",
             [
                 "CurlTransfer", "Doctor", "HostCommands", "LiveProbes", "Monitoring", "Probes", "RootCauses", "RunCore",
@@ -234,9 +241,9 @@ let package = Package(
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
         module("Runtime/PostgresStorage", ["Outbox", "PostgresClient", "RunStorage", "RunVocabulary"]),
         module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "Outbox", "RunStorage", "RunVocabulary"]),
-        module("Runtime/SelfhealEngine", ["AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations", "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO"]
+        module("Runtime/SelfhealEngine", ["AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations", "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration", "SocketAPI", "SystemIO"]
         ),
-        module("Runtime/SelfhealDaemon", ["Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "HTTPService", "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI"]
+        module("Runtime/SelfhealDaemon", ["Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "ExternalSources", "HTTPService", "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI"]
         ),
 
         // Adapters: everything that touches hosts and outside services.
@@ -286,7 +293,7 @@ let package = Package(
         ),
 
         // CLI: parses arguments and prints results.
-        executable("CLI/selfheal", ["ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables", "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging", "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "Probes", "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI"]
+        executable("CLI/selfheal", ["ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "ExternalSources", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables", "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging", "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes", "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI"]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
         module("CLI/LabBrokers"),
@@ -378,6 +385,13 @@ let package = Package(
         tests("ControlSocketTests", ["ControlSocket"]),
         tests("CronCalendarTests", ["CronCalendar", "RunVocabulary"]),
         tests("CurlTransferTests", ["CurlTransfer", "RunVocabulary", "TestSupport"]),
+        tests(
+            "ExternalSourcesTests",
+            [
+                "CurlTransfer", "LabBrokers", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SSHClient",
+                "SelfhealConfiguration", "TestSupport", "selfheal",
+            ]
+        ),
         tests(
             "DiagnosisTests",
             [

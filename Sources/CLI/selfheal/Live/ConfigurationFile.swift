@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ExternalSources
 import Glibc
 import NodeDiscovery
 import ProjectFiles
@@ -38,6 +39,7 @@ struct ConfigurationLayersOption: ParsableArguments {
         var sources = ConfigurationSources.here
         sources.overlay = self.overlay ?? Environment["SELFHEAL_ENVIRONMENT"].flatMap { $0.isEmpty ? nil : $0 }
         sources.settings = self.settings
+        sources.readExternal = ExternalLoad(waits: true).reader
         return sources
     }
 }
@@ -72,13 +74,27 @@ struct ConfigurationOption: ParsableArguments {
 
     /// Loads the configuration, or prints its diagnostics to standard error and exits with status 1 or 2.
     func load() throws -> SelfhealConfiguration {
-        try self.report(self.loadFiles()).configuration
+        try self.report(self.loadFiles()).configuration.withExternalSecrets()
+    }
+
+    /// Loads the configuration for starting a run, which a daemon can execute with its cache while Vault is down.
+    ///
+    /// `incomplete` is `nil` unless values are missing, in which case this process must not execute the run.
+    func loadForRun() async throws -> (configuration: SelfhealConfiguration, incomplete: [IncompleteChannel]?) {
+        let loaded = try self.loadFiles()
+        if loaded.lacksExternalValues, let reduced = try? self.loadFiles(leavingOutIncompleteChannels: true),
+            let configuration = reduced.forSubmittingRuns, await RemoteSession(configuration, isQuiet: true).isWatched()
+        {
+            Terminal.printMessage("note: some values cannot be read from Vault or Consul; the daemon uses its own")
+            return (configuration, reduced.incomplete)
+        }
+        return (try self.report(loaded).configuration.withExternalSecrets(), nil)
     }
 
     /// Loads the configuration for a command that sends no notifications, ignoring channels whose variables are
     /// missing.
     func loadForReading() throws -> SelfhealConfiguration {
-        try self.loadWithIncompleteChannels().configuration
+        try self.loadWithIncompleteChannels().configuration.withExternalSecrets()
     }
 
     /// Loads the configuration for voting and settling, which need the users and the store but none of the daemon's
@@ -143,10 +159,12 @@ struct ConfigurationOption: ParsableArguments {
     func loadFiles(
         leavingOutIncompleteChannels: Bool = false,
         environment: String? = nil,
-        needsCurrentNodes: Bool = true
+        needsCurrentNodes: Bool = true,
+        external: ExternalLoad? = nil
     ) throws -> LoadedConfiguration {
         var sources = self.layers.sources
         sources.overlay = environment ?? sources.overlay
+        sources.readExternal = external?.reader ?? sources.readExternal
         switch TextFile.read(self.resolvedPath) {
         case .success(let bytes):
             let document = YAMLDocument.parse(path: self.resolvedPath, bytes: bytes, features: .configuration)
@@ -185,6 +203,15 @@ struct ConfigurationOption: ParsableArguments {
             throw ExitCode.negativeResult
         }
         return (configuration, loaded.incomplete)
+    }
+}
+
+extension SelfhealConfiguration {
+    /// Reads the secrets that probes and requests take from Vault and Consul, and keeps them fresh.
+    fileprivate func withExternalSecrets() -> Self {
+        ExternalSources.adopt(self)
+        ExternalLoad(waits: true).prefetch(for: self)
+        return self
     }
 }
 

@@ -18,6 +18,8 @@ struct ConfigurationReader {
     let channelsLeftOut: [IncompleteChannel]
     let sources: ConfigurationSources
     let discoveryRequests = DiscoveryRequests()
+    /// Whether the configuration has the section `vault`.
+    var hasVault = false
     /// The nodes' requested jump hosts, collected until all hosts are known.
     let wanted = JumpRequests()
     let knownNodes = KnownNodes()
@@ -54,6 +56,8 @@ struct ConfigurationReader {
         site = reader.table.applying(self.storedKeys(&reader), to: site)
         site.settings = self.givenSettings(&reader)
         site.defaults = self.givenDefaults(&reader)
+        site.vault = reader.take("vault").flatMap(self.vault)
+        site.consul = reader.take("consul").flatMap { self.consul($0).settings }
         site.people = self.people(&reader)
         site.channels = reader.take("notifications").map(self.channels) ?? []
         // An invalid channel still counts as defined, so that it is reported only once.
