@@ -206,6 +206,10 @@ let package = Package(
                 "SelfhealConfiguration", "SocketAPI",
             ]
         ),
+        module(
+            "Runtime/RunTracing",
+            ["CurlTransfer", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SystemIO"]
+        ),
         module("Runtime/RunStorage", ["Outbox", "RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
@@ -214,11 +218,11 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
+                "AuditLog", "CLinux", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
                 "HTTPRequests", "HostCommands", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient",
                 "Outbox", "PostgresStorage", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
-                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML",
-                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
+                "RunSimulator", "RunStorage", "RunTracing", "RunVerifier", "RunVocabulary", "RunbookSource",
+                "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]
         ),
         module(
@@ -226,8 +230,8 @@ let package = Package(
             [
                 "Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "HTTPService", "Leadership", "Logging",
                 "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RunCore", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
-                "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
+                "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration",
+                "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -537,6 +541,7 @@ let package = Package(
                 "TestSupport",
             ]
         ),
+        tests("ObservabilityTests", ["RunTracing", "RunVocabulary", "SelfhealDaemon", "TestSupport", "selfheal"]),
         tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]),
     ],
     swiftLanguageModes: [.v6]

@@ -23,7 +23,7 @@ struct Selfheal: AsyncParsableCommand {
                 name: "Daemon",
                 subcommands: [
                     Serve.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self, Notify.self,
-                    ClusterCommand.self,
+                    ClusterCommand.self, DebugCommand.self, SupportBundleCommand.self,
                 ]
             ),
             CommandGroup(

@@ -58,6 +58,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
     /// The site's defaults for runbook parameters.
     package var defaults: [GivenDefault] = []
     package var logging = LogSettings()
+    /// The memory above which the daemon sheds caches and slows probes, or `nil` for no limit.
+    package var memoryLimitBytes: Int?
     /// The HTTP settings, or `nil` if the daemon does not listen.
     package var http: HTTPSettings?
     /// The referenced environment variables, whose values only the engine may see.
@@ -248,7 +250,7 @@ extension FileFormat {
 extension SelfhealConfiguration {
     static let keys = KeyTable(
         "configuration",
-        [clusterKeys, engineKeys, layerKeys, compatibilityKeys].flatMap { $0 },
+        [clusterKeys, engineKeys, layerKeys, compatibilityKeys, LogSettings.modeKeys].flatMap { $0 },
         rules: [.atLeastOne(["cluster", "clusters", "include"])]
     )
 

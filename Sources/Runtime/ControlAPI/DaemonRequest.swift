@@ -11,6 +11,7 @@ package enum DaemonRequest: Hashable, Sendable, Codable {
     case unfreezeCluster(String)
     /// Asks why a runbook did or did not start; `nil` asks about every watched runbook.
     case why(runbook: String?, cluster: String? = nil)
+    case debug(DebugRequest)
 }
 
 /// A request to read the running engine's log.

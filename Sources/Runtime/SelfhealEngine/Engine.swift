@@ -18,6 +18,7 @@ package import RunPlan
 package import RunPorts
 import RunReports
 package import RunStorage
+import RunTracing
 package import RunVocabulary
 import SSHClient
 package import SelfhealConfiguration
@@ -68,13 +69,16 @@ package final class Engine: Sendable {
     let simulator = BackgroundSimulator()
     /// The recent and in-progress changes of all runs.
     let ledger = SharedLedger()
-    private let encodingCache = EncodingCache()
+    let encodingCache = EncodingCache()
     private let server: Mutex<ControlServer?> = Mutex(nil)
     private let state = Mutex(State())
     /// The monitors of the daemon, if one is attached.
     let watch = Mutex<[MonitorScope: AttachedDaemon]>([:])
     /// The log reader, if this engine keeps a log.
     let logReader: Mutex<LogReader?> = Mutex(nil)
+    let debugResponder: Mutex<DebugResponder?> = Mutex(nil)
+    package let debugControls: DebugControls
+    let traceExport = TraceExport()
     package let clock = SystemWallClock()
 
     /// The number of characters of a trigger's reason that are stored with its run.
@@ -141,10 +145,13 @@ package final class Engine: Sendable {
         self.transfer = CurlTransfer()
         self.oidc = OIDCClient(over: self.transfer)
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
-        self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
+        let hidden = configuration.variables.union(self.traceExport.secretVariables)
+        self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: hidden))
+        self.debugControls = DebugControls(configuration.logging)
         self.settings = Mutex(configuration)
         let channels = try configuration.outboxChannels(over: self.transfer).checking(lease)
-        self.outbox = OutboxDispatcher(store: self.store, clock: SystemWallClock(), channels: channels)
+        let measured = self.debugControls.measuring(channels)
+        self.outbox = OutboxDispatcher(store: self.store, clock: SystemWallClock(), channels: measured)
     }
 
     package var configuration: SelfhealConfiguration {
@@ -172,8 +179,10 @@ package final class Engine: Sendable {
             throw EngineError("\(error)")
         }
         self.settings.withLock { $0 = configuration }
-        self.outbox.channels = channels
-        self.supervisor.environment = LocalEnvironment(without: configuration.variables)
+        self.debugControls.configure(configuration.logging)
+        self.outbox.channels = self.debugControls.measuring(channels)
+        let hidden = configuration.variables.union(self.traceExport.secretVariables)
+        self.supervisor.environment = LocalEnvironment(without: hidden)
     }
 
     /// Releases the store.
@@ -188,6 +197,7 @@ package final class Engine: Sendable {
         await self.transfer.shutdown()
         self.supervisor.removeSpares()
         await self.store.close()
+        await self.traceExport.exporter?.close()
     }
 
     package var probes: any ProbeRunner {
@@ -413,19 +423,18 @@ package final class Engine: Sendable {
             after: isFresh ? nil : try await LostHistory(of: run, in: self.store, receipts: commands)
         )
         self.outbox.start()
-        let driver = RunDriver(
-            binding: binding,
-            dependencies: RunDriver.Dependencies(
-                log: log,
-                commands: runners.commands,
-                requests: runners.requests,
-                probes: probes,
-                messenger: self.outbox,
-                observer: observer,
-                clock: self.clock,
-                secrets: secrets
-            )
+        let dependencies = RunDriver.Dependencies(
+            log: log,
+            commands: runners.commands,
+            requests: runners.requests,
+            probes: probes,
+            messenger: self.outbox,
+            observer: observer,
+            clock: self.clock,
+            secrets: secrets
         )
+        let trace = self.traceExport.exporter.map { RunTrace(of: binding, exporter: $0) }
+        let driver = RunDriver(binding: binding, dependencies: self.instrumented(dependencies, of: run, trace))
         // From here on operator input must go through the driver, because a vote written directly would conflict with
         // its journal.
         await self.journalTurns.takingTurn(in: run) { [handle = driver.handle] in
@@ -437,6 +446,7 @@ package final class Engine: Sendable {
         }
         // A run that has not started cannot have any operator events.
         let history = isFresh ? [] : try await self.store.events(of: run)
+        trace?.replay(history)
         let outcome = try await driver.run(history: history, refusal: refusal)
         try await self.locks.releaseLocks(binding.clusterLocks, of: run)
         await commands.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)

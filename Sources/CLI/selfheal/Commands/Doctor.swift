@@ -139,7 +139,7 @@ struct DoctorCommand: AsyncParsableCommand {
         return facts
     }
 
-    private static func libraries() async -> [LibraryFinding] {
+    static func libraries() async -> [LibraryFinding] {
         let loaded = LoadedLibraries(maps: Self.text(of: "/proc/self/maps"))
         let distribution = Distribution(osRelease: Self.text(of: "/etc/os-release"))
         let curl = CurlTransfer.libraryVersion

@@ -44,7 +44,7 @@ struct DoctorReportText {
         what + String(repeating: " ", count: 9 - what.count) + text
     }
 
-    private var libraries: String {
+    var libraries: String {
         var table = TextTable(["LIBRARY", "VERSION", "PACKAGE", "DEFECTS KNOWN \(KnownDefect.asOf)"])
         for library in self.examination.libraries {
             let with = library.facts.with.map { " (\($0))" } ?? ""

@@ -52,8 +52,12 @@ struct Serve: AsyncParsableCommand {
         var loaded = LoadedFiles(state: firstState, configuration: first, runbooks: try files.runbooks(of: first))
         try self.prepareLog(first)
         let target = LogTarget()
-        target.adopt(self.logging(first))
         let log = LogBuffer { target.write($0) }
+        let adopt: @Sendable (SelfhealConfiguration) -> Void = { configuration in
+            target.adopt(self.logging(configuration))
+            log.limitEntries(to: configuration.logging.entryBytes)
+        }
+        adopt(first)
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())
         let signals = DaemonSignals(manager: manager, log: log) { files.requestReload() }
         defer { withExtendedLifetime(signals) {} }
@@ -76,7 +80,8 @@ struct Serve: AsyncParsableCommand {
             throw ExitCode.weFailed
         }
         let (configuration, runbooks) = (loaded.configuration, loaded.runbooks)
-        target.adopt(self.logging(configuration))
+        adopt(configuration)
+        target.follow(engine.debugControls)
         signals.attach(engine)
         engine.attachLog { request in
             log.entries(last: request.logLines, following: request.isFollowing)?.mapped { $0.json }
@@ -97,7 +102,7 @@ struct Serve: AsyncParsableCommand {
                         try self.prepareLog(loaded.0)
                         return loaded
                     },
-                    adopted: { target.adopt(self.logging($0)) },
+                    adopted: adopt,
                     backups: files.backupInputs
                 ),
                 giveUp: { reason in
@@ -110,7 +115,9 @@ struct Serve: AsyncParsableCommand {
                     log.flush(within: .seconds(1))
                     _exit(ExitCode.weFailed.rawValue)
                 },
-                instances: engine.instances
+                instances: engine.instances,
+                version: Selfheal.version,
+                shedLog: { log.shed() }
             )
         )
         self.logMonitoredRunbooks(configuration, runbooks)

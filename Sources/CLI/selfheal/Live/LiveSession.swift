@@ -31,10 +31,9 @@ struct LiveSession {
 
     static func open(_ configuration: SelfhealConfiguration, isQuiet: Bool) async throws -> LiveSession {
         do throws(EngineError) {
-            return LiveSession(
-                engine: try await Engine.openConfigured(configuration, exit: Self.exitWithoutLease),
-                printer: ProgressPrinter(isQuiet: isQuiet)
-            )
+            let engine = try await Engine.openConfigured(configuration, exit: Self.exitWithoutLease)
+            engine.reportTracing { _, message in Terminal.printMessage(message) }
+            return LiveSession(engine: engine, printer: ProgressPrinter(isQuiet: isQuiet))
         } catch {
             Terminal.printMessage(error.message)
             if error.isHeld,
@@ -137,6 +136,9 @@ struct LiveSession {
             await self.engine.close()
             Terminal.output("\(run) \(outcome.rawValue)")
             Terminal.printMessage("for details: selfheal show \(run)")
+            if let trace = self.engine.traceID(of: run) {
+                Terminal.printMessage("trace id: \(trace)")
+            }
             for (channel, count) in queued.sorted(by: { $0.key < $1.key }) {
                 Terminal.printMessage(
                     "still queued for channel '\(channel)': \(count.counted("notification")); the next 'selfheal serve', "

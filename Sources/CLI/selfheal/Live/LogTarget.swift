@@ -3,9 +3,12 @@
 
 import Glibc
 import ProjectFiles
+import RunVocabulary
 import SelfhealConfiguration
 import SelfhealDaemon
+import SelfhealEngine
 import Synchronization
+import SystemIO
 
 /// The log destination: standard output, or a file that may be moved at any time.
 ///
@@ -19,6 +22,9 @@ final class LogTarget: Sendable {
     /// The settings, locked separately from the file so that changing them never blocks on a disk or a pipe.
     private let settings = Mutex(LogSettings())
     private let file = Mutex<Int32?>(nil)
+    private let controls = Mutex<DebugControls?>(nil)
+    /// While a rotated file is being compressed, the next rotation waits.
+    private let isCompressing = Atomic(false)
 
     /// Checks that a log can be written with these settings by creating its file.
     static func prepare(_ settings: LogSettings) throws(Failure) {
@@ -36,38 +42,64 @@ final class LogTarget: Sendable {
         self.settings.withLock { $0 = settings }
     }
 
+    /// Takes the level from an engine's controls, which include changes at run time.
+    func follow(_ controls: DebugControls) {
+        self.controls.withLock { $0 = controls }
+    }
+
     func write(_ entries: [LogEntry]) {
         let settings = self.settings.withLock { $0 }
         let formatter = LogText(
             format: settings.format,
             usesColour: settings.file == nil && Terminal.usesColour(on: STDOUT_FILENO)
         )
-        let text = entries.filter { settings.level.admits($0.level) }.map { formatter.line(for: $0) + "\n" }.joined()
+        let level = self.controls.withLock { $0 }?.level ?? settings.level
+        let text = entries.filter { level.admits($0.level) }.map { formatter.line(for: $0) + "\n" }.joined()
         guard let path = settings.file else {
             Terminal.write(text, to: STDOUT_FILENO)
             return
         }
         self.file.withLock { file in
-            Self.rotate(path, settings)
+            let hasRotated = !self.isCompressing.load(ordering: .acquiring) && Self.rotate(path, settings)
             // Keep writing to the old file until a new one can be opened.
             if !Self.isSame(path, file), let fresh = Self.open(path) {
                 _ = file.map(close)
                 file = fresh
+                if hasRotated, settings.compresses {
+                    self.compress("\(path).1")
+                }
             }
             Terminal.write(text, to: file ?? STDOUT_FILENO)
         }
     }
 
+    /// Replaces a file with `PATH.gz` in the background.
+    private func compress(_ path: String) {
+        self.isCompressing.store(true, ordering: .releasing)
+        Task {
+            if let problem = await SystemProgram.run("gzip", ["-f", path.absolutePath]) {
+                let text = "'\(path)' stays uncompressed: \(problem)"
+                self.write([LogEntry(at: SystemWallClock().now, level: .warning, event: "log_rotation", message: text)])
+            }
+            self.isCompressing.store(false, ordering: .releasing)
+        }
+    }
+
     /// Rotates a full file to `PATH.1`, moves `PATH.1` to `PATH.2` and so on, and deletes the oldest.
-    private static func rotate(_ path: String, _ settings: LogSettings) {
+    ///
+    /// - Returns: Whether the file was rotated.
+    private static func rotate(_ path: String, _ settings: LogSettings) -> Bool {
         var status = stat()
         guard let limit = settings.limitBytes, stat(path, &status) == 0, status.st_size >= limit else {
-            return
+            return false
         }
-        for number in (1..<settings.backups).reversed() {
-            rename("\(path).\(number)", "\(path).\(number + 1)")
+        for suffix in ["", ".gz"] {
+            unlink("\(path).\(settings.backups)\(suffix)")
+            for number in (1..<settings.backups).reversed() {
+                rename("\(path).\(number)\(suffix)", "\(path).\(number + 1)\(suffix)")
+            }
         }
-        rename(path, "\(path).1")
+        return rename(path, "\(path).1") == 0
     }
 
     private static func open(_ path: String) -> Int32? {
@@ -87,8 +119,9 @@ final class LogTarget: Sendable {
 extension LogSettings.Level {
     fileprivate func admits(_ level: LogEntry.Level) -> Bool {
         switch self {
-        case .debug, .info: true
-        case .warning: level != .info
+        // Debug and trace entries are created only while their level is on.
+        case .trace, .debug, .info: true
+        case .warning: level == .warning || level == .error
         case .error: level == .error
         }
     }

@@ -21,8 +21,9 @@ struct LogText: Sendable {
         switch self.format {
         case .json: return entry.json
         case .text:
-            let line = "\(CalendarText.utc(entry.at))  \(entry.message.printable)"
-            guard self.usesColour, entry.level != .info else {
+            let label = entry.level == .trace || entry.level == .debug ? "\(entry.level.rawValue): " : ""
+            let line = "\(CalendarText.utc(entry.at))  \(label)\(entry.message.printable)"
+            guard self.usesColour, entry.level == .warning || entry.level == .error else {
                 return line
             }
             return "\u{1B}[\(entry.level == .error ? 31 : 33)m\(line)\u{1B}[0m"

@@ -22,6 +22,11 @@ extension KeyTable {
             "Enables adaptive timeouts for slow nodes, up to this limit. It must be at least 'timeout' and shorter than the interval."
         ),
         Key("health_check_retries", .int(0...99), "Another way to give 'down_after', which is this number plus one."),
+        Key(
+            "memory_limit_mb",
+            .int(16...1_048_576),
+            "The daemon's memory above which it clears its caches, and then slows probes. Off by default."
+        ),
         Key("vantage", .identifiers, "Up to five nodes that check over SSH whether they can reach a silent node."),
         Key("monitors", .monitors, aliases: ["methods"], "The monitors of every node that has none of its own."),
         Key(

@@ -71,10 +71,10 @@ struct ConfigurationReader {
         cluster?.vantage = vantage
         let all = self.withRoles(reader, cluster ?? site.inventory, monitoring.monitors, site.watch)
         site.clusters = self.distribute(all, over: clusters ?? [site.inventory])
-        reader.section("logging") { section, _ in self.skip(["audit"], &section) }
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site, channels: names)
         self.requireRecipients(root, site)
+        self.logging(&reader, &site)
         self.escalation(root["notifications"], &site)
         self.metrics(&reader, &site.http)
         self.checkListenerSecurity(root, site)

@@ -14,6 +14,7 @@ final class CurrentRunbooks: Sendable {
         var watched: [WatchedRunbook]
         var sources: [String: String]
         let loaded: [LoadedRunbook]
+        let all: [Daemon.Runbook]
 
         var homes: [String?]
         var locks: [String: [PlanLock]] = [:]
@@ -25,6 +26,7 @@ final class CurrentRunbooks: Sendable {
             self.loaded = all.map {
                 LoadedRunbook(plan: $0.plan, source: $0.source, scope: $0.isManual ? nil : $0.scope)
             }
+            self.all = all
             self.homes = [scope.home]
             self.watched = runbooks.map { runbook in
                 var watched = WatchedRunbook(
@@ -84,6 +86,11 @@ final class CurrentRunbooks: Sendable {
     /// The runbooks of all monitors, and those that only operators start.
     var loaded: [LoadedRunbook] {
         self.state.withLock { $0.loaded }
+    }
+
+    /// The runbooks as they were last given.
+    var all: [Daemon.Runbook] {
+        self.state.withLock { $0.all }
     }
 
     var watched: [WatchedRunbook] {

@@ -36,7 +36,7 @@ extension Daemon {
 
     /// The reason that this monitor is unhealthy, or `nil`.
     var healthProblem: String? {
-        let configuration = self.configuration
+        let configuration = self.pacedConfiguration
         return self.daemonHealth.now.healthProblem(
             at: self.now,
             nodes: configuration.inventory.nodes.count { $0.monitor != nil },

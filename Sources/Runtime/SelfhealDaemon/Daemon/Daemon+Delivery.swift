@@ -75,7 +75,7 @@ extension Daemon {
 
     /// Resolves the problems of an earlier daemon that a successful start has ended.
     func resolveAtStart() async {
-        for problem in [DaemonProblem.listener, DaemonProblem.configuration] {
+        for problem in [DaemonProblem.listener, DaemonProblem.configuration, DaemonProblem.memory] {
             await self.resolve(problem, "The daemon has restarted.")
         }
     }

@@ -19,8 +19,8 @@ extension Daemon {
         var server: HTTPServer
     }
 
-    func openListener(_ httpRoutes: HTTPRoutes?) async throws(EngineError) -> Listener? {
-        guard let httpRoutes, let settings = self.engine.configuration.http else {
+    func openListener(_ httpRoutes: HTTPRoutes) async throws(EngineError) -> Listener? {
+        guard let settings = self.engine.configuration.http else {
             return nil
         }
         let tls = try ListenerTLS.load(self.engine.configuration)
@@ -45,7 +45,12 @@ extension Daemon {
         limits.connections += Engine.eventStreamLimit
         hooks.format = { WebAPI.owns($0) ? WebAPI.problem(from: $1) : $1 }
         hooks.middleware = { [network = NetworkGuard()] request, next in
-            await httpRoutes.answer(request, behind: network, by: next)
+            let start = self.engine.debugControls.begin()
+            let answer = await httpRoutes.answer(request, behind: network, by: next)
+            if let start {
+                self.noteAnswered(request, answer, since: start)
+            }
+            return answer
         }
         hooks = self.dependencies.followers?.admitting(to: hooks) ?? hooks
         var tls: (@Sendable () -> ServerTLS)?

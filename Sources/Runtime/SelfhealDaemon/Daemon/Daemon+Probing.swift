@@ -51,6 +51,11 @@ extension Daemon {
         let duration = ContinuousClock.now - begin
         self.times.learn(from: report, by: monitor, after: duration, probeSources.settings)
         self.metrics.healthChecked(at: node, by: monitor, for: duration / .seconds(1))
+        let controls = self.engine.debugControls
+        if controls.begin() != nil {
+            let what = self.labelled(monitor.isEmpty ? "health check" : "health check '\(monitor)'")
+            controls.log(report, of: what, in: nil, took: controls.end(.healthChecks, since: begin))
+        }
         guard self.batcher.add(report, by: monitor) else {
             return
         }

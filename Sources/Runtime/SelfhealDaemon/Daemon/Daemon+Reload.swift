@@ -46,7 +46,7 @@ extension Daemon {
         // Check for lost nodes before any trigger is evaluated on the remaining ones.
         let loss = await self.compareNodes()
         for monitor in self.monitors {
-            monitor.current.change(runbooks, monitor.configuration, monitor.scope)
+            monitor.current.change(runbooks, monitor.pacedConfiguration, monitor.scope)
             monitor.expectMetrics(monitor.configuration)
             monitor.inbox.yield(.reload)
         }
@@ -71,7 +71,7 @@ extension Daemon {
 
     /// Gives one monitor its part of the engine's new configuration.
     func reconfigure(_ machine: inout MonitorMachine) async -> [MonitorEffect] {
-        let configuration = self.configuration
+        let configuration = self.pacedConfiguration
         self.times.keep(configuration.inventory)
         var effects: [MonitorEffect] = []
         // Lost nodes cause a freeze, and the runbooks may now select from other clusters.

@@ -39,6 +39,10 @@ package struct Daemon: Sendable {
         package var giveUp: @Sendable (_ reason: String) -> Void
         /// The instances that share the store, if this daemon is their leader; its term must be the store's.
         package var instances: (@Sendable () -> InstanceView)?
+        /// The program's version, for `selfheal debug`.
+        package var version: String
+        /// Frees the memory of past log entries.
+        package var shedLog: @Sendable () -> Void
         /// The link to those instances, which all monitors share.
         var followers: Followers?
 
@@ -50,8 +54,12 @@ package struct Daemon: Sendable {
             source: Source? = nil,
             monitors: (any ProbeRunner)? = nil,
             giveUp: @escaping @Sendable (_ reason: String) -> Void = { _ in },
-            instances: (@Sendable () -> InstanceView)? = nil
+            instances: (@Sendable () -> InstanceView)? = nil,
+            version: String = "unknown",
+            shedLog: @escaping @Sendable () -> Void = {}
         ) {
+            self.version = version
+            self.shedLog = shedLog
             self.logger = logger
             self.observer = observer
             self.nextRun = nextRun
@@ -154,6 +162,7 @@ package struct Daemon: Sendable {
     let metrics: DaemonMetrics
     let current: CurrentRunbooks
     let times = ProbeTimeouts()
+    let slowdown = ProbeSlowdown()
     let throttle = NoticeThrottle()
     let batcher = ProbeResultBatcher()
     let answers = SharedAnswers()
@@ -218,6 +227,9 @@ package struct Daemon: Sendable {
             try await monitor.attach()
         }
         let whole = self.unlabelled
+        whole.attachDebugging(self.httpRoutes)
+        // The responder holds the engine, which would never be released.
+        defer { self.engine.attachDebugResponder(nil) }
         let listener = try await whole.openListener(self.httpRoutes)
         self.engine.startDelivery { whole.observe($0) }
         await withDiscardingTaskGroup { work in
@@ -275,7 +287,11 @@ package struct Daemon: Sendable {
                     if case .clockReached = event {
                         alarm.didFire()
                     }
+                    let start = self.engine.debugControls.begin()
                     let effects = machine.handle(event)
+                    if let start {
+                        self.noteHandled(event, since: start)
+                    }
                     for effect in effects {
                         self.follow(effect, probeSources, &work)
                     }
@@ -308,17 +324,15 @@ package struct Daemon: Sendable {
 
     // MARK: External interfaces
 
-    private var httpRoutes: HTTPRoutes? {
-        self.engine.configuration.http.map { _ in
-            HTTPRoutes(
-                engine: self.engine,
-                monitors: self.monitors,
-                metrics: self.metrics,
-                log: { self.unlabelled.log(.error, $0, $1, $2) },
-                report: { self.report($0, on: $1) },
-                nextIdentifier: { [dependencies = self.dependencies] in dependencies.nextRun().text }
-            )
-        }
+    private var httpRoutes: HTTPRoutes {
+        HTTPRoutes(
+            engine: self.engine,
+            monitors: self.monitors,
+            metrics: self.metrics,
+            log: { self.unlabelled.log(.error, $0, $1, $2) },
+            report: { self.report($0, on: $1) },
+            nextIdentifier: { [dependencies = self.dependencies] in dependencies.nextRun().text }
+        )
     }
 
     /// Smaller clock adjustments are routine and are ignored.
@@ -332,12 +346,15 @@ package struct Daemon: Sendable {
         var files = FileState(self.dependencies.source.map { $0.loaded ?? $0.state() } ?? "")
         var marks = monitors.map { _ in MonitorCheckpoint() }
         var knownOffset = Milliseconds.zero
+        var memory = MemoryGovernor()
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(500), clock: .continuous)
             if let source = self.dependencies.source, files.hasSettled(source.state()) {
                 await self.reload()
                 files.adopt(source.state())
             }
+            await self.checkMemory(&memory)
+            self.expireDebugOverride()
             let offset = self.engine.clock.offset
             let wasSet = abs(offset.count - knownOffset.count) > Self.minClockJump.count
             knownOffset = wasSet ? offset : knownOffset

@@ -103,6 +103,13 @@ final class SharedAnswers: Sendable {
         return facts
     }
 
+    /// Discards the results that no probe is waiting for.
+    func removeCompleted() {
+        self.entries.withLock { entries in
+            entries = entries.filter { if case .asked = $0.value { true } else { false } }
+        }
+    }
+
     /// Returns a cached or in-flight result, or `nil` if the caller must send the probe.
     private func known(_ order: ProbeRequest, youngerThan lifetime: Duration) async -> [String: Fact]? {
         await withCheckedContinuation { continuation in

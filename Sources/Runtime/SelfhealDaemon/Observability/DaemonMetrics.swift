@@ -2,11 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
-import Glibc
 import Monitoring
 import RunCore
 package import RunPlan
 import RunVocabulary
+import SelfhealEngine
 import Synchronization
 
 /// The daemon's metrics, in the Prometheus text format.
@@ -297,7 +297,12 @@ package final class DaemonMetrics: Sendable {
             "The number of active monitors.",
             Double(state.monitors.count)
         )
-        page.one("kafka_healing_memory_usage_bytes", "gauge", "The daemon's memory usage.", Self.memory())
+        page.one(
+            "kafka_healing_memory_usage_bytes",
+            "gauge",
+            "The daemon's memory usage.",
+            Double(ProcessUsage().residentBytes)
+        )
         Self.others(state, moment, &page)
         self.deliveries.write(moment.channels, to: &page)
         self.backups.write(to: &page)
@@ -389,20 +394,5 @@ package final class DaemonMetrics: Sendable {
         for (key, count) in counts.sorted(by: { $0.key < $1.key }) {
             page.sample(name, [("node_id", key.node), ("action_type", key.action)], Double(count))
         }
-    }
-
-    private static func memory() -> Double {
-        // The second number is the resident pages.
-        guard let file = fopen("/proc/self/statm", "re") else {
-            return 0
-        }
-        defer { fclose(file) }
-        var line = [CChar](repeating: 0, count: 128)
-        guard fgets(&line, Int32(line.count), file) != nil else {
-            return 0
-        }
-        let text = String(decoding: line.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        let words = text.split(separator: " ")
-        return words.count > 1 ? (Double(words[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0
     }
 }

@@ -21,7 +21,14 @@ private struct EntryLogHandler: LogHandler {
     func log(event: LogEvent) {
         var fields = self.metadata.merging(event.metadata ?? [:]) { $1 }
         let name = fields.removeValue(forKey: "event")?.description ?? "log"
-        let level: LogEntry.Level = event.level >= .error ? .error : event.level == .warning ? .warning : .info
+        let level: LogEntry.Level =
+            switch event.level {
+            case .trace: .trace
+            case .debug: .debug
+            case .info, .notice: .info
+            case .warning: .warning
+            case .error, .critical: .error
+            }
         let members = fields.sorted { $0.key < $1.key }.map { JSONMember($0.key, JSONField($0.value).json) }
         self.sink(LogEntry(at: self.clock.now, level: level, event: name, message: "\(event.message)", about: members))
     }

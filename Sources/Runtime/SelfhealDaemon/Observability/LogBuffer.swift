@@ -53,6 +53,7 @@ package final class LogBuffer: Sendable {
     private let state = Mutex(State())
     /// Held while pending entries are formatted, to preserve their order.
     private let wording = Mutex<Void>(())
+    private let entryBytes = Atomic(Int.max)
 
     /// Creates a log.
     ///
@@ -60,6 +61,19 @@ package final class LogBuffer: Sendable {
     package init(limits: Limits = Limits(), write: @escaping @Sendable ([LogEntry]) -> Void) {
         self.limits = limits
         self.write = write
+    }
+
+    /// Truncates later entries to this size.
+    package func limitEntries(to bytes: Int) {
+        self.entryBytes.store(bytes, ordering: .relaxed)
+    }
+
+    /// Discards all but the newest tenth of the past entries.
+    package func shed() {
+        self.state.withLock { state in
+            let ordered = state.newest[state.next...] + state.newest[..<state.next]
+            (state.newest, state.next) = (Array(ordered.suffix(self.limits.newest / 10)), 0)
+        }
     }
 
     package func add(_ entry: LogEntry) {
@@ -89,7 +103,7 @@ package final class LogBuffer: Sendable {
                 return state.unformatted
             }
             for entry in unformatted.lazy.flatMap({ $0() }) {
-                self.keep(entry)
+                self.keep(entry.truncated(to: self.entryBytes.load(ordering: .relaxed)))
             }
         }
     }

@@ -6,6 +6,8 @@ package import RunVocabulary
 /// One entry in the daemon's log.
 package struct LogEntry: Hashable, Sendable {
     package enum Level: String, Hashable, Sendable {
+        case trace
+        case debug
         case info
         case warning
         case error

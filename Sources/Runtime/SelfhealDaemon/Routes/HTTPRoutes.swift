@@ -72,7 +72,7 @@ struct HTTPRoutes: Sendable {
 
     /// Renders the metrics off the event loop, because ten thousand nodes produce megabytes and alerts must not wait
     /// for that.
-    private func metricsPage() async -> HTTPAnswer {
+    func metricsPage() async -> HTTPAnswer {
         await withTaskExecutorPreference(globalConcurrentExecutor) { await self.page() }
     }
 
@@ -91,6 +91,7 @@ struct HTTPRoutes: Sendable {
         )
         var instances = MetricsPage(clusters: [:])
         instances.leader(true)
+        self.monitors[0].writeDebugMetrics(to: &instances)
         if let followers = self.monitors[0].dependencies.followers {
             instances.sharedProbes(followers.probes.counts)
         }

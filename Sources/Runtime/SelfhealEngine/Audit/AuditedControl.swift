@@ -4,6 +4,7 @@
 package import ControlAPI
 import RunPlan
 import RunVocabulary
+import SelfhealConfiguration
 
 extension Engine {
     /// The operations of the control socket, for requests that a follower has forwarded.
@@ -33,7 +34,15 @@ struct AuditedControl: ControlAPI {
         by principal: Principal,
         _ perform: () async throws -> ControlResult
     ) async throws(ControlFailure) -> ControlResult {
-        try await ControlFailure.describing {
+        let controls = self.engine.debugControls
+        let start = controls.begin()
+        defer {
+            if let start {
+                let text = "\(principal.name) requested '\(request.operation)'"
+                controls.log(.debug, "control_request", text, [:], took: controls.end(.control, since: start))
+            }
+        }
+        return try await ControlFailure.describing {
             try await self.engine.auditTrail.recording(request, by: principal, perform)
         }
     }
@@ -96,6 +105,8 @@ extension DaemonRequest: AuditedRequest {
         case .freeze: "freeze"
         case .unfreeze, .unfreezeCluster: "unfreeze"
         case .why: "why"
+        case .debug(.status), .debug(.metrics): "debug"
+        case .debug(.change), .debug(.reset): "debug change"
         }
     }
 

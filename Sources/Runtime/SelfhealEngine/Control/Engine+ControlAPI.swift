@@ -53,6 +53,9 @@ extension Engine: ControlAPI {
         _ request: DaemonRequest,
         as principal: Principal
     ) async throws(ControlFailure) -> ControlResult {
+        if case .debug(let request) = request {
+            return try await self.debug(request, as: principal)
+        }
         if case .why(let runbook, let cluster) = request, self.monitor(.main) != nil {
             try principal.require(.read, on: runbook ?? Permission.everything)
             return .explanation(try await self.explain(runbook, inCluster: cluster))

@@ -46,8 +46,9 @@ package struct OperatorClient: Sendable {
         if let answer = try await self.ask(request) {
             return answer
         }
-        if case .why = request {
-            return .refused(ControlFailure.noDaemon.text)
+        switch request {
+        case .why, .debug: return .refused(ControlFailure.noDaemon.text)
+        default: break
         }
         return try await self.askStore(request) { audit in
             try await FreezeStore(store: audit.store, audit: audit).perform(

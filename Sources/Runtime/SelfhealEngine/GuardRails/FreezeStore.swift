@@ -80,7 +80,7 @@ package final class FreezeStore: Sendable {
         case .freeze(_, let name?), .unfreezeCluster(let name):
             try principal.require(.freeze, on: (try? configuration.cluster(named: name))?.inventory.clusterName ?? name)
         case .freeze, .unfreeze: try principal.require(.freeze, on: Permission.everything)
-        case .why: break
+        case .why, .debug: break
         }
         while self.isBusy.exchange(true, ordering: .acquiring) {
             try await Task.sleep(for: .milliseconds(5), clock: .continuous)
@@ -119,7 +119,7 @@ package final class FreezeStore: Sendable {
             }
             try await self.keep(nil, under: key, by: principal.name)
             return .unfrozen(previousState: current.text, remaining: [old.all?.text].compactMap { $0 })
-        case .why: throw ControlFailure.noDaemon
+        case .why, .debug: throw ControlFailure.noDaemon
         }
     }
 

@@ -14,6 +14,7 @@ import SystemIO
 package enum DaemonProblem {
     package static let listener = "listener"
     package static let configuration = "configuration"
+    package static let memory = "memory"
     package static let inventoryLoss = "inventory-loss"
 }
 

@@ -35,6 +35,10 @@ actor BackgroundVerifier {
         return Self.unchecked(input.plan, isPending: true, "The verifier has not finished yet.")
     }
 
+    func removeCachedReports() {
+        self.cache = []
+    }
+
     private func work() async {
         while let input = self.queue.first {
             let report =

@@ -15,6 +15,10 @@ final class RunViewCache: Sendable {
     /// The views, least recently read first.
     private let views = Mutex<[(run: RunID, view: RunView)]>([])
 
+    func removeAll() {
+        self.views.withLock { $0 = [] }
+    }
+
     func view(of run: RunID, in store: any Store) async throws -> RunView {
         var extended = self.views.withLock { $0.first { $0.run == run }?.view }
         if let count = extended?.eventCount {

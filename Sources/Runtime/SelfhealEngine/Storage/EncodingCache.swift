@@ -29,6 +29,10 @@ final class EncodingCache: Sendable {
 
     private let state = Mutex(State())
 
+    func removeAll() {
+        self.state.withLock { $0 = State() }
+    }
+
     func text(of inventory: Inventory) throws -> SharedText {
         // Compare outside the lock. Values that share storage compare equal immediately.
         if let known = self.state.withLock({ $0.inventory }), known.value == inventory {

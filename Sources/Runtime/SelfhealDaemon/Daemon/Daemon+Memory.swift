@@ -1,0 +1,98 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Monitoring
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import Synchronization
+
+/// The factor by which the memory limit has lengthened one monitor's probe intervals.
+final class ProbeSlowdown: Sendable {
+    private let value = Atomic(1)
+
+    var factor: Int {
+        get { self.value.load(ordering: .relaxed) }
+        set { self.value.store(newValue, ordering: .relaxed) }
+    }
+}
+
+/// Enforces `monitoring.memory_limit_mb`.
+extension Daemon {
+    /// The monitor's configuration with the intervals that are in effect.
+    ///
+    /// Facts expire after a multiple of the interval, so slower probes do not make nodes unknown.
+    var pacedConfiguration: SelfhealConfiguration {
+        var configuration = self.configuration
+        let factor = self.slowdown.factor
+        guard factor > 1 else {
+            return configuration
+        }
+        configuration.watch.every = configuration.watch.every * factor
+        configuration.inventory.nodes = configuration.inventory.nodes.map { node in
+            var node = node
+            node.monitors = node.monitors?.map { monitor in
+                var monitor = monitor
+                monitor.every = monitor.every.map { $0 * factor }
+                return monitor
+            }
+            return node
+        }
+        return configuration
+    }
+
+    /// Measures the memory and responds; it must not overlap with a reload.
+    func checkMemory(_ governor: inout MemoryGovernor) async {
+        let limit = self.engine.configuration.memoryLimitBytes
+        let used = limit == nil ? 0 : ProcessUsage().residentBytes
+        guard let response = governor.handle(used: used, limit: limit, at: self.now) else {
+            return
+        }
+        let (usedMB, limitMB) = (used >> 20, (limit ?? 0) >> 20)
+        let state = "uses \(usedMB) MB of memory, and 'monitoring.memory_limit_mb' is \(limitMB)"
+        let fields = [JSONMember("used_mb", .int(Int64(usedMB))), JSONMember("limit_mb", .int(Int64(limitMB)))]
+        switch response {
+        case .shedCaches(let isFirst):
+            await self.shedCaches()
+            if isFirst {
+                let text = "the daemon \(state); clearing the caches left \(ProcessUsage().residentBytes >> 20) MB"
+                self.log(.warning, "memory_shed", text, fields)
+            }
+        case .slowProbes(let factor):
+            await self.shedCaches()
+            self.slowProbes(by: factor)
+            let text =
+                "The daemon \(state). Its probe intervals are now \(factor) times as long, so it detects failures "
+                + "later. Raise the limit, or monitor fewer nodes."
+            self.log(.warning, "memory_slowed", text, fields + [JSONMember("factor", .int(Int64(factor)))])
+            await self.deliver(
+                MonitorNotice(severity: .warning, runbook: nil, message: text, incident: DaemonProblem.memory)
+            )
+        case .recover(let wasSlowed):
+            let text = limit == nil ? "the memory limit was removed" : "the daemon \(state)"
+            self.log(.info, "memory_recovered", "\(text); probes run at their configured intervals", fields)
+            if wasSlowed {
+                self.slowProbes(by: 1)
+                await self.resolve(DaemonProblem.memory, "Probes run at their configured intervals again.")
+            }
+        }
+    }
+
+    private func shedCaches() async {
+        for monitor in self.monitors {
+            monitor.answers.removeCompleted()
+        }
+        self.dependencies.shedLog()
+        await self.engine.shedCaches()
+    }
+
+    private func slowProbes(by factor: Int) {
+        for monitor in self.monitors {
+            monitor.slowdown.factor = factor
+            monitor.current.change(monitor.current.all, monitor.pacedConfiguration, monitor.scope)
+            monitor.inbox.yield(.reload)
+        }
+    }
+}

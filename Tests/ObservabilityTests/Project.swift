@@ -1,0 +1,1 @@
+../IntegrationTests/Project.swift

@@ -1,0 +1,1 @@
+../IntegrationTests/Selfheal.swift
