@@ -236,14 +236,18 @@ let package = Package(
                 "SelfhealConfiguration", "SocketAPI",
             ]
         ),
+        module(
+            "Runtime/RunTracing",
+            ["CurlTransfer", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SystemIO"]
+        ),
         module("Runtime/RunStorage", ["Outbox", "RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
         module("Runtime/PostgresStorage", ["Outbox", "PostgresClient", "RunStorage", "RunVocabulary"]),
         module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "Outbox", "RunStorage", "RunVocabulary"]),
-        module("Runtime/SelfhealEngine", ["AuditLog", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations", "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration", "SocketAPI", "SystemIO"]
+        module("Runtime/SelfhealEngine", ["AuditLog", "CLinux", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations", "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunTracing", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration", "SocketAPI", "SystemIO"]
         ),
-        module("Runtime/SelfhealDaemon", ["Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "ExternalSources", "HTTPService", "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI"]
+        module("Runtime/SelfhealDaemon", ["Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "ExternalSources", "HTTPService", "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI"]
         ),
 
         // Adapters: everything that touches hosts and outside services.
@@ -293,7 +297,7 @@ let package = Package(
         ),
 
         // CLI: parses arguments and prints results.
-        executable("CLI/selfheal", ["ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "ExternalSources", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables", "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging", "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes", "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI"]
+        executable("CLI/selfheal", ["ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "ExternalSources", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables", "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging", "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes", "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI"]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
         module("CLI/LabBrokers"),
@@ -546,6 +550,7 @@ let package = Package(
                 "TestSupport",
             ]
         ),
+        tests("ObservabilityTests", ["RunTracing", "RunVocabulary", "SelfhealDaemon", "TestSupport", "selfheal"]),
         tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]),
     ],
     swiftLanguageModes: [.v6]

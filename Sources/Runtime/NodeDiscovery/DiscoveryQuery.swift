@@ -26,6 +26,9 @@ struct DiscoveryQuery {
 
     /// Returns at least one node, because an empty answer is more often a mistake than the truth.
     func nodes(of source: DiscoverySource) async throws(Failure) -> [DiscoveredNode] {
+        for case .external(let key)? in [self.discovery.kubernetes.token, self.discovery.consul?.token] {
+            await SecretReading.external?.fetch(key, retrying: false)
+        }
         let nodes =
             switch source.kind {
             case .kubernetes(let namespace, let selector, let usesIP): try await self.pods(namespace, selector, usesIP)

@@ -9,6 +9,7 @@ import ProjectFiles
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import SecretSources
 import SelfhealConfiguration
 import SelfhealEngine
 
@@ -179,6 +180,10 @@ struct ConfigurationOption: ParsableArguments {
             let loaded = load()
             guard let discovery = loaded.discovery else {
                 return loaded
+            }
+            // A source's token may be in Vault. A running daemon keeps the servers of the configuration in effect.
+            if SecretReading.external == nil, let configuration = loaded.configuration ?? loaded.partial {
+                ExternalSources.adopt(configuration)
             }
             sources.discovered = Self.discovery.nodes(of: discovery, prefersRemembered: !needsCurrentNodes)
             for problem in Self.discovery.problems(of: discovery) {

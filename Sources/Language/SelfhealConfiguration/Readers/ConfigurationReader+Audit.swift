@@ -33,48 +33,4 @@ extension ConfigurationReader {
         }
         return settings
     }
-
-    /// Reads `logging.audit`, with which other tools' files require an audit log.
-    func auditSwitch(_ root: inout MappingReader, _ settings: AuditSettings) {
-        root.section("logging") { logging, _ in
-            guard let pair = logging.pair("audit") else {
-                return
-            }
-            let isOnlySwitch = pair.value.mapping?.count == 1 && pair.value["enabled"]?.scalar?.text == "true"
-            if !isOnlySwitch || !settings.isEnabled {
-                self.skip(["audit"], &logging)
-            }
-        }
-    }
-}
-
-extension KeyTable {
-    static let audit = KeyTable(
-        "audit",
-        [
-            Key("enabled", .bool, default: true, "Whether anything is recorded."),
-            Key(
-                "log_all_access",
-                .bool,
-                default: true,
-                "Whether requests that succeed are recorded. The changes that they make always are."
-            ),
-            Key("log_failed_attempts", .bool, default: true, "Whether refused requests are recorded."),
-            Key(
-                "retention_days",
-                .int(1...36_500),
-                default: 365,
-                "The age at which a record is deleted. Its hash is kept."
-            ),
-            Key("encryption_at_rest", .bool, default: false, "Whether new records are encrypted in the store."),
-            Key("channels", .texts, "The channels that receive the signed checkpoints."),
-            Key(
-                "checkpoint_interval",
-                .duration(atLeast: .seconds(1)),
-                default: "1m",
-                "The time between checkpoints, while there are new records."
-            ),
-            Key("key_directory", .path, "The directory of the signing and encryption keys. Defaults to the store's."),
-        ]
-    )
 }

@@ -79,8 +79,8 @@ struct ConfigurationReader {
         site.clusters = self.distribute(all, over: clusters ?? [site.inventory])
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site, channels: names)
-        self.auditSwitch(&reader, site.audit)
         self.requireRecipients(root, site)
+        self.logging(&reader, &site)
         self.escalation(root["notifications"], &site)
         self.metrics(&reader, &site.http)
         self.checkListenerSecurity(root, site)
