@@ -214,8 +214,17 @@ let package = Package(
                 "RunPlan", "RunVocabulary", "SSHClient", "SelfhealConfiguration", "SystemIO",
             ]
         ),
-        module("Runtime/NodeDiscovery", ["CurlTransfer", "KubernetesAPI", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SecretSources", "SelfhealConfiguration", "SystemIO"]),
-        module("Runtime/HealerOperator", ["KubernetesAPI", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SystemIO"]),
+        module(
+            "Runtime/NodeDiscovery",
+            [
+                "CurlTransfer", "KubernetesAPI", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SecretSources", "SelfhealConfiguration", "SystemIO",
+            ]
+        ),
+        module(
+            "Runtime/HealerOperator",
+            ["KubernetesAPI", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SystemIO"]
+        ),
         module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
         module(
             "Runtime/SlackApprovals",
@@ -245,21 +254,52 @@ let package = Package(
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
         module("Runtime/PostgresStorage", ["Outbox", "PostgresClient", "RunStorage", "RunVocabulary"]),
         module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "Outbox", "RunStorage", "RunVocabulary"]),
-        module("Runtime/SelfhealEngine", ["AuditLog", "CLinux", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations", "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "OIDCClient", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunTracing", "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration", "SocketAPI", "SystemIO"]
+        module(
+            "Runtime/SelfhealEngine",
+            [
+                "AuditLog", "CLinux", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
+                "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring",
+                "Notifications", "OIDCClient", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunCore",
+                "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunTracing",
+                "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient",
+                "SecretSources", "SelfhealConfiguration", "SocketAPI", "SystemIO",
+            ]
         ),
-        module("Runtime/SelfhealDaemon", ["Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "ExternalSources", "HTTPService", "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI"]
+        module(
+            "Runtime/SelfhealDaemon",
+            [
+                "Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "ExternalSources", "HTTPService",
+                "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage",
+                "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing",
+                "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals",
+                "SocketAPI", "SystemIO", "WebAPI",
+            ]
         ),
 
         // Adapters: everything that touches hosts and outside services.
         wrapper("Adapters/SystemIO", ["CLinux", "RunVocabulary"]),
-        module("Adapters/KubernetesAPI", ["CurlTransfer", "LocalPrograms", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SecretSources", "SystemIO"]),
+        module(
+            "Adapters/KubernetesAPI",
+            [
+                "CurlTransfer", "LocalPrograms", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SecretSources", "SystemIO",
+            ]
+        ),
         module("Adapters/LocalPrograms", ["RunVocabulary", "Subprocess", "SystemPackage"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
         wrapper("Adapters/SSHClient", ["CLibssh", "CLinux", "Crypto", "CryptoExtras", "RunVocabulary", "SystemIO"]),
         wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary", "SystemIO"]),
-        module("Adapters/HTTPRequests", ["CurlTransfer", "KubernetesAPI", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SecretSources"]
+        module(
+            "Adapters/HTTPRequests",
+            [
+                "CurlTransfer", "KubernetesAPI", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary",
+                "SecretSources",
+            ]
         ),
-        module("Adapters/Notifications", ["Crypto", "CurlTransfer", "LocalPrograms", "Outbox", "RunPlan", "RunVocabulary"]),
+        module(
+            "Adapters/Notifications",
+            ["Crypto", "CurlTransfer", "LocalPrograms", "Outbox", "RunPlan", "RunVocabulary"]
+        ),
         module("Adapters/OIDCClient", ["CurlTransfer", "JWTKit", "RunVocabulary"]),
         module(
             "Adapters/WebSocketClient",
@@ -276,11 +316,22 @@ let package = Package(
         wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
         module("Adapters/Probes/ProbeKafka", ["Crypto", "CryptoExtras", "Probes", "RunVocabulary"]),
-        module("Adapters/Probes/LiveProbes", ["CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "KubernetesAPI", "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO"]
+        module(
+            "Adapters/Probes/LiveProbes",
+            [
+                "CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "KubernetesAPI",
+                "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor",
+                "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO",
+            ]
         ),
         wrapper("Adapters/PostgresClient", ["CLibpq", "RunVocabulary"]),
         module("Adapters/Doctor", ["RunVocabulary"]),
-        module("Adapters/DoctorChecks", ["CurlTransfer", "Doctor", "KubernetesAPI", "LiveProbes", "ProbeZooKeeper", "Probes", "RunPlan", "RunVocabulary", "SecretSources", "Subprocess", "SystemPackage"]
+        module(
+            "Adapters/DoctorChecks",
+            [
+                "CurlTransfer", "Doctor", "KubernetesAPI", "LiveProbes", "ProbeZooKeeper", "Probes", "RunPlan",
+                "RunVocabulary", "SecretSources", "Subprocess", "SystemPackage",
+            ]
         ),
 
         // Server: the control socket and HTTP.
@@ -297,7 +348,19 @@ let package = Package(
         ),
 
         // CLI: parses arguments and prints results.
-        executable("CLI/selfheal", ["ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "ExternalSources", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables", "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging", "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes", "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI"]
+        executable(
+            "CLI/selfheal",
+            [
+                "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
+                "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "ExternalSources",
+                "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables", "KubernetesAPI",
+                "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging", "Monitoring",
+                "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes", "ProjectFiles",
+                "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
+                "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
+                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration",
+                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
+            ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
         module("CLI/LabBrokers"),
@@ -419,7 +482,13 @@ let package = Package(
                 "RunbookTesting", "SelfhealConfiguration", "TestSupport", "selfheal",
             ]
         ),
-        tests("KubernetesTests", ["CurlTransfer", "KubernetesAPI", "LabBrokers", "NodeDiscovery", "RunPlan", "RunVocabulary", "SelfhealConfiguration", "TestSupport", "selfheal"]),
+        tests(
+            "KubernetesTests",
+            [
+                "CurlTransfer", "KubernetesAPI", "LabBrokers", "NodeDiscovery", "RunPlan", "RunVocabulary",
+                "SelfhealConfiguration", "TestSupport", "selfheal",
+            ]
+        ),
         tests("PluginTests", ["TestSupport", "selfheal"]),
         tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
         tests(

@@ -9,7 +9,11 @@ import Testing
 struct SharedKubernetes: SuiteTrait, TestScoping {
     @TaskLocal static var server: KubernetesServer?
 
-    func provideScope(for test: Test, testCase: Test.Case?, performing function: @concurrent @Sendable () async throws -> Void) async throws {
+    func provideScope(
+        for test: Test,
+        testCase: Test.Case?,
+        performing function: @concurrent @Sendable () async throws -> Void
+    ) async throws {
         let server = try await KubernetesServer.start()
         defer { server.stop() }
         try server.kubectl("apply", "--filename", "\(Namespace.chart)/crds")
@@ -35,8 +39,15 @@ struct Namespace: Sendable {
         self.server = try #require(SharedKubernetes.server)
         self.name = name
         try self.server.helm(
-            "install", "selfheal", Self.chart, "--namespace", name, "--create-namespace", "--skip-crds",
-            "--set", "fullnameOverride=healer,rbac.namespaces={\(name)},\(settings)"
+            "install",
+            "selfheal",
+            Self.chart,
+            "--namespace",
+            name,
+            "--create-namespace",
+            "--skip-crds",
+            "--set",
+            "fullnameOverride=healer,rbac.namespaces={\(name)},\(settings)"
         )
     }
 
@@ -45,12 +56,19 @@ struct Namespace: Sendable {
     func api(_ method: String, _ path: String, _ body: String = "") throws -> [String: Any] {
         let file = "\(self.server.directory)/\(UUID().uuidString)"
         defer { unlink(file) }
-        let group = path.hasPrefix("kafkahealers") ? "apis/kafkahealing.io/v1" : path.hasPrefix("deployments") || path.hasPrefix("statefulsets") ? "apis/apps/v1" : "api/v1"
+        let group =
+            path.hasPrefix("kafkahealers")
+            ? "apis/kafkahealing.io/v1"
+            : path.hasPrefix("deployments") || path.hasPrefix("statefulsets") ? "apis/apps/v1" : "api/v1"
         let type = method == "PATCH" ? "application/merge-patch+json" : "application/json"
-        let options = ["-sk", "--noproxy", "*", "-o", file, "-X", method, "-H", "Authorization: Bearer admin", "-H", "Content-Type: \(type)"]
+        let options = [
+            "-sk", "--noproxy", "*", "-o", file, "-X", method, "-H", "Authorization: Bearer admin", "-H",
+            "Content-Type: \(type)",
+        ]
         let url = "\(self.server.url)/\(group)/namespaces/\(self.name)/\(path)"
         _ = try runProgram("/usr/bin/curl", options + (body.isEmpty ? [] : ["--data", body]) + [url])
-        return try JSONSerialization.jsonObject(with: Data(contentsOf: URL(fileURLWithPath: file))) as? [String: Any] ?? [:]
+        return try JSONSerialization.jsonObject(with: Data(contentsOf: URL(fileURLWithPath: file))) as? [String: Any]
+            ?? [:]
     }
 
     /// Returns one field of an object as text, such as `metadata.uid`, or `nil` if it is missing.
@@ -101,7 +119,8 @@ struct Namespace: Sendable {
     /// Does the kubelet's part, because no container runs.
     func markReady(pods: Int) throws {
         for number in 0..<pods {
-            let status = #"{"phase":"Running","podIP":"127.0.9.\#(number + 1)","conditions":[{"type":"Ready","status":"True"}]}"#
+            let status =
+                #"{"phase":"Running","podIP":"127.0.9.\#(number + 1)","conditions":[{"type":"Ready","status":"True"}]}"#
             try self.api("PATCH", "pods/kafka-\(number)/status", #"{"status":\#(status)}"#)
         }
     }
@@ -129,7 +148,12 @@ struct Namespace: Sendable {
     }
 
     /// Makes a project whose brokers are this namespace's pods, and listen at the scripted brokers' ports.
-    func project(_ brokers: ScriptedBroker, count: Int32 = 3, files: [String: String] = [:], more: String = "") throws -> Project {
+    func project(
+        _ brokers: ScriptedBroker,
+        count: Int32 = 3,
+        files: [String: String] = [:],
+        more: String = ""
+    ) throws -> Project {
         let nodes = (1...count).map {
             "    - { name: kafka\($0), id: \($0), host: 127.0.0.1, port: \(brokers.port($0)), pod: \(self.name)/kafka-\($0 - 1) }"
         }
@@ -141,7 +165,10 @@ struct Namespace: Sendable {
             notifications: { channels: { oncall: { kind: file, path: notices } } }
             \(more)
             """
-        let own = ["selfheal.yaml": configuration, "kubeconfig": self.server.kubeconfig(user: "{ tokenFile: token }"), "token": try self.token()]
+        let own = [
+            "selfheal.yaml": configuration, "kubeconfig": self.server.kubeconfig(user: "{ tokenFile: token }"),
+            "token": try self.token(),
+        ]
         return try Project(own.merging(files) { $1 })
     }
 }

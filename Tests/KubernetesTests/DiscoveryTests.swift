@@ -42,12 +42,15 @@ extension Project {
         _ = try Selfheal.write("[]", "targets.json", in: project.directory)
         try await daemon.writes("there are none; keeping the 4 nodes")
         try await waitUntil("the notification") {
-            (try? String(contentsOfFile: "\(project.directory)/notices", encoding: .utf8))?.contains("there are none") ?? false
+            (try? String(contentsOfFile: "\(project.directory)/notices", encoding: .utf8))?.contains("there are none")
+                ?? false
         }
         daemon.signal(SIGKILL)
         _ = try await daemon.end()
 
-        for (text, message) in [("[{", "line "), ("{}", "a list of mappings"), (#"[{"targets": ["-x"]}]"#, "invalid name")] {
+        for (text, message) in [
+            ("[{", "line "), ("{}", "a list of mappings"), (#"[{"targets": ["-x"]}]"#, "invalid name"),
+        ] {
             _ = try Selfheal.write(text, "targets.json", in: project.directory)
             let outcome = try await project.probeAll()
             #expect(outcome.complaint.contains(message) && outcome.output.contains("127.0.8.4"), "\(outcome)")
@@ -69,7 +72,9 @@ extension Project {
                 {"Node": "kafka\(number)", "Address": "127.0.7.\(number)", "Service": {"Service": "kafka", "Port": \(port.port)},
                  "Check": {"Name": "port", "ServiceID": "kafka", "Status": "\(number == 1 ? "passing" : "critical")"}}
                 """
-            let options = ["-fs", "--noproxy", "*", "-X", "PUT", "-H", "X-Consul-Token: the-consul-token", "--data", body]
+            let options = [
+                "-fs", "--noproxy", "*", "-X", "PUT", "-H", "X-Consul-Token: the-consul-token", "--data", body,
+            ]
             #expect(try runProgram("/usr/bin/curl", options + ["\(consul.url)/v1/catalog/register"]) == 0)
         }
         let project = try Project([

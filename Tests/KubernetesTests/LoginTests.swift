@@ -16,7 +16,17 @@ extension OnKubernetes {
             let namespace = try await Namespace("logins")
             let server = namespace.server
             try await namespace.deployKafka(replicas: 1)
-            try server.kubectl("create", "rolebinding", "client", "--namespace", "logins", "--role", "healer-logins", "--user", "client")
+            try server.kubectl(
+                "create",
+                "rolebinding",
+                "client",
+                "--namespace",
+                "logins",
+                "--role",
+                "healer-logins",
+                "--user",
+                "client"
+            )
             func base64(_ name: String) throws -> String {
                 try Data(contentsOf: URL(fileURLWithPath: "\(server.directory)/\(name)")).base64EncodedString()
             }
@@ -34,10 +44,16 @@ extension OnKubernetes {
                     with: "certificate-authority-data: \(try base64("apiserver.crt"))"
                 )
                 // Discovery needs the credential while the configuration is loaded.
-                let nodes = "cluster: { nodes: [{ discover: { kubernetes: { namespace: logins, selector: app=kafka } } }] }"
-                let project = try Project(["selfheal.yaml": "\(nodes)\nkubernetes: { kubeconfig: config }", "config": kubeconfig])
+                let nodes =
+                    "cluster: { nodes: [{ discover: { kubernetes: { namespace: logins, selector: app=kafka } } }] }"
+                let project = try Project([
+                    "selfheal.yaml": "\(nodes)\nkubernetes: { kubeconfig: config }", "config": kubeconfig,
+                ])
                 let outcome = try await Selfheal.run(project.arguments(Self.probe))
-                #expect(outcome.status == 0 && outcome.output.contains("Running") && outcome.complaint.isEmpty, "\(user.prefix(20)): \(outcome)")
+                #expect(
+                    outcome.status == 0 && outcome.output.contains("Running") && outcome.complaint.isEmpty,
+                    "\(user.prefix(20)): \(outcome)"
+                )
             }
 
             // A private mount namespace puts the service account's files where a pod has them.
@@ -46,9 +62,12 @@ extension OnKubernetes {
             let script = """
                 mount -t tmpfs none /var/run/ && mkdir -p $1 && cp $2 $1/token && cp $3 $1/ca.crt && shift 3 && exec "$@"
                 """
-            let files = ["/var/run/secrets/kubernetes.io/serviceaccount", "\(project.directory)/token", server.authorities]
+            let files = [
+                "/var/run/secrets/kubernetes.io/serviceaccount", "\(project.directory)/token", server.authorities,
+            ]
             let environment = [
-                "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": "\(URL(string: server.url)?.port ?? 0)",
+                "KUBERNETES_SERVICE_HOST": "127.0.0.1",
+                "KUBERNETES_SERVICE_PORT": "\(URL(string: server.url)?.port ?? 0)",
                 "CONFIG_PATH": "\(project.directory)/config.yaml",
             ]
             let words = ["--map-root-user", "--mount", "sh", "-c", script, "sh"] + files + [Selfheal.path] + Self.probe
@@ -64,7 +83,9 @@ extension OnKubernetes {
         ])
         func `an unusable credential is explained`(user: String, message: String) async throws {
             let kubeconfig = try #require(SharedKubernetes.server).kubeconfig(user: user)
-            let project = try Project(["selfheal.yaml": "cluster: {}\nkubernetes: { kubeconfig: config }", "config": kubeconfig])
+            let project = try Project([
+                "selfheal.yaml": "cluster: {}\nkubernetes: { kubeconfig: config }", "config": kubeconfig,
+            ])
             let outcome = try await Selfheal.run(project.arguments(Self.probe))
             #expect("\(outcome)".contains(message), "\(outcome)")
         }
@@ -72,13 +93,17 @@ extension OnKubernetes {
         @Test func `a watch reports a change, a timeout and an expired version`() async throws {
             let server = try #require(SharedKubernetes.server)
             let transfer = CurlTransfer()
-            let client = KubernetesClient(KubernetesAccess(kubeconfig: server.kubeconfig, context: nil), transfer: transfer)
+            let client = KubernetesClient(
+                KubernetesAccess(kubeconfig: server.kubeconfig, context: nil),
+                transfer: transfer
+            )
             let healers = "/apis/kafkahealing.io/v1/namespaces/default/kafkahealers"
             try server.kubectl("wait", "--for", "condition=established", "crd/kafkahealers.kafkahealing.io")
             let version = try await client.list(healers).version
             #expect(try await client.watch(healers, since: version, seconds: 1) == .timedOut)
             #expect(try await client.watch(healers, since: "1", seconds: 60) == .expired)
-            let healer = "{ apiVersion: kafkahealing.io/v1, kind: KafkaHealer, metadata: { name: a }, spec: { config: {} } }"
+            let healer =
+                "{ apiVersion: kafkahealing.io/v1, kind: KafkaHealer, metadata: { name: a }, spec: { config: {} } }"
             try server.kubectl("create", "--filename", "-", input: "---\n\(healer)")
             #expect(try await client.watch(healers, since: version, seconds: 60) == .changed)
             await transfer.shutdown()

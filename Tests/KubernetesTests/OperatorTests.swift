@@ -15,11 +15,15 @@ extension OnKubernetes {
 
         @Test func `a resource is created, updated, refused and deleted`() async throws {
             let namespace = try await Namespace("operated", settings: "operator.enabled=true,healer.enabled=false")
-            let kubeconfig = namespace.server.kubeconfig(user: "{ token: \(try namespace.token(of: "healer-operator")) }")
+            let kubeconfig = namespace.server.kubeconfig(
+                user: "{ token: \(try namespace.token(of: "healer-operator")) }"
+            )
             let project = try Project(["kubeconfig": kubeconfig])
             // The arguments are those of the chart's own Deployment.
             let words = try (0..<7).map {
-                try #require(try namespace.field("spec.template.spec.containers.0.args.\($0)", of: "deployments/healer-operator"))
+                try #require(
+                    try namespace.field("spec.template.spec.containers.0.args.\($0)", of: "deployments/healer-operator")
+                )
             }
             let running = try Running(words + ["--kubeconfig", "\(project.directory)/kubeconfig"])
             defer { running.signal(SIGKILL) }
@@ -29,40 +33,62 @@ extension OnKubernetes {
                 }
             }
             func configuration() throws -> String {
-                (try namespace.api("GET", "configmaps/production-config")["data"] as? [String: String])?["config.yaml"] ?? ""
+                (try namespace.api("GET", "configmaps/production-config")["data"] as? [String: String])?["config.yaml"]
+                    ?? ""
             }
 
             try namespace.apply(try Self.example())
             try await reason("Starting")
             let written = try Project(["selfheal.yaml": try configuration()])
-            let check = try await Selfheal.run(written.arguments(["config", "check"]), environment: ["SLACK_WEBHOOK": "https://127.0.0.1:1/hook"])
+            let check = try await Selfheal.run(
+                written.arguments(["config", "check"]),
+                environment: ["SLACK_WEBHOOK": "https://127.0.0.1:1/hook"]
+            )
             #expect(check.status == 0, "\(check)")
             let pods = "pods?labelSelector=app.kubernetes.io/instance=production"
             try await waitUntil("the daemon's pod") { try (namespace.api("GET", pods)["items"] as? [Any])?.count == 1 }
             let pod = try #require(try namespace.field("items.0.metadata.name", of: pods))
             #expect(try namespace.field("spec.serviceAccountName", of: "pods/\(pod)") == "healer")
-            try namespace.api("PATCH", "pods/\(pod)/status", #"{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}"#)
+            try namespace.api(
+                "PATCH",
+                "pods/\(pod)/status",
+                #"{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}"#
+            )
             try await reason("Running")
 
-            try namespace.api("PATCH", "kafkahealers/production", #"{"spec":{"config":{"monitoring":{"interval":"17s"}}}}"#)
+            try namespace.api(
+                "PATCH",
+                "kafkahealers/production",
+                #"{"spec":{"config":{"monitoring":{"interval":"17s"}}}}"#
+            )
             try await waitUntil("the new configuration") { try configuration().contains("17s") }
             try namespace.api("PATCH", "kafkahealers/production", #"{"spec":{"config":{"monitorin":{}}}}"#)
             try await reason("InvalidConfiguration")
             #expect(try !configuration().contains(#""monitorin""#))
-            try namespace.api("PATCH", "kafkahealers/production", #"{"spec":{"image":"other:2","config":{"monitorin":null}}}"#)
+            try namespace.api(
+                "PATCH",
+                "kafkahealers/production",
+                #"{"spec":{"image":"other:2","config":{"monitorin":null}}}"#
+            )
             try await reason("Starting")
-            #expect(try namespace.field("spec.template.spec.containers.0.image", of: "deployments/production") == "other:2")
+            #expect(
+                try namespace.field("spec.template.spec.containers.0.image", of: "deployments/production") == "other:2"
+            )
 
             let deployment = try namespace.field("metadata.uid", of: "deployments/production")
             try namespace.api("DELETE", "deployments/production")
-            try await waitUntil("a new Deployment") { try ![deployment, nil].contains(namespace.field("metadata.uid", of: "deployments/production")) }
+            try await waitUntil("a new Deployment") {
+                try ![deployment, nil].contains(namespace.field("metadata.uid", of: "deployments/production"))
+            }
 
             try namespace.apply(try Self.example().replacing("name: production", with: "name: healer-operator"))
             try await reason("NameInUse", of: "healer-operator")
 
             try namespace.api("DELETE", "kafkahealers/production")
             try await waitUntil("the objects to be removed") {
-                try ["deployments/production", "configmaps/production-config"].allSatisfy { try namespace.field("metadata.uid", of: $0) == nil }
+                try ["deployments/production", "configmaps/production-config"].allSatisfy {
+                    try namespace.field("metadata.uid", of: $0) == nil
+                }
             }
             #expect(!running.complaint.contains("403"), "\(running.complaint)")
         }

@@ -50,7 +50,9 @@ extension OnKubernetes {
             let (namespace, brokers) = (try await Namespace("refusals"), try Self.brokers())
             defer { brokers.stop() }
             try await namespace.deployKafka(mayBeUnavailable: 0)
-            let files = ["restart.yaml": Self.runbook(), "start.yaml": Self.runbook("start"), "stop.yaml": Self.runbook("stop")]
+            let files = [
+                "restart.yaml": Self.runbook(), "start.yaml": Self.runbook("start"), "stop.yaml": Self.runbook("stop"),
+            ]
             let project = try namespace.project(brokers, files: files)
             let uid = try namespace.uid("kafka-0")
             let doctor = try await project.run("doctor")
@@ -70,7 +72,8 @@ extension OnKubernetes {
             #expect(try namespace.uid("kafka-0") == uid)
 
             #expect(try await project.run("unfreeze").status == 0)
-            let crash = #"{"name":"kafka","image":"","imageID":"","ready":false,"restartCount":5,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}"#
+            let crash =
+                #"{"name":"kafka","image":"","imageID":"","ready":false,"restartCount":5,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}"#
             try namespace.api("PATCH", "pods/kafka-0/status", #"{"status":{"containerStatuses":[\#(crash)]}}"#)
             let revived = try await project.run("run", "start.yaml")
             #expect(revived.status == 0 && revived.complaint.contains("was evicted"), "\(revived)")
@@ -90,7 +93,9 @@ extension OnKubernetes {
             try await first.says("watched runbooks: restart_pod")
             try await waitUntil("the daemon to answer") { try await project.run("why").status == 0 }
             let run = try Running(project.arguments(["run", "one.yaml"]))
-            try await waitUntil("the eviction") { try namespace.field("metadata.deletionTimestamp", of: "pods/kafka-0") != nil }
+            try await waitUntil("the eviction") {
+                try namespace.field("metadata.deletionTimestamp", of: "pods/kafka-0") != nil
+            }
             first.signal(SIGKILL)
             run.signal(SIGKILL)
             _ = (try await first.end(), try await run.end())
@@ -126,7 +131,10 @@ extension OnKubernetes {
             // The server's cache accepts a revoked token for some seconds.
             let url = "\(namespace.server.url)/api/v1/namespaces/repeated/pods"
             try await waitUntil("the old token to be refused") {
-                try runProgram("/usr/bin/curl", ["-fsk", "--noproxy", "*", "-H", "Authorization: Bearer \(revoked)", url]) != 0
+                try runProgram(
+                    "/usr/bin/curl",
+                    ["-fsk", "--noproxy", "*", "-H", "Authorization: Bearer \(revoked)", url]
+                ) != 0
             }
             run.signal(SIGCONT)
             let outcome = try await run.end()
@@ -142,7 +150,9 @@ extension OnKubernetes {
             try await namespace.deployKafka(replicas: 4)
             let project = try namespace.project(brokers, count: 4)
             func scale(to replicas: Int) async throws -> Selfheal.Outcome {
-                let parameters = ["namespace=scaling", "statefulset=kafka", "replicas=\(replicas)"].flatMap { ["--param", $0] }
+                let parameters = ["namespace=scaling", "statefulset=kafka", "replicas=\(replicas)"].flatMap {
+                    ["--param", $0]
+                }
                 return try await Selfheal.run(project.arguments(["run", "builtin:scale_statefulset"] + parameters))
             }
             let refused = try await scale(to: 2)

@@ -20,16 +20,23 @@ import Testing
             """
         )
         #expect(status == 0 && "\(values["probes_per_second"] ?? "")".hasPrefix("1"), "\(values)")
-        #expect(values["stored_runs"] as? Int == 7 && values["unmeasured_probes"] as? [String] == ["kafka"], "\(values)")
+        #expect(
+            values["stored_runs"] as? Int == 7 && values["unmeasured_probes"] as? [String] == ["kafka"],
+            "\(values)"
+        )
     }
 
     @Test func `an assessment's resources are compared with the estimate`() async throws {
-        let text = "infrastructure_assessment: { kafka_cluster: { broker_count: 6, zookeeper_count: 3 }, resources: { cpu_cores: 4, memory_gb: 8 } }"
+        let text =
+            "infrastructure_assessment: { kafka_cluster: { broker_count: 6, zookeeper_count: 3 }, resources: { cpu_cores: 4, memory_gb: 8 } }"
         let enough = try await Self.estimate(text)
         #expect(enough.status == 0 && enough.values["nodes"] as? Int == 9)
         let short = try await Self.estimate(text.replacing("memory_gb: 8", with: "memory_gb: 0.01"))
         #expect(short.status == 1 && short.values["insufficient"] as? [String] == ["memory_mb"])
         let wrong = try await Project(["selfheal.yaml": text.replacing("count: 6", with: "count: six")]).run("capacity")
-        #expect(wrong.status == 1 && wrong.complaint.contains(":1: 'kafka_cluster.broker_count' must be a number"), "\(wrong)")
+        #expect(
+            wrong.status == 1 && wrong.complaint.contains(":1: 'kafka_cluster.broker_count' must be a number"),
+            "\(wrong)"
+        )
     }
 }

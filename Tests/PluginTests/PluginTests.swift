@@ -24,7 +24,10 @@ import Testing
     @Test func `the documented monitors follow a port, and the channel receives a notification`() async throws {
         let port = try ClosedPort()
         let project = try Project(["count.yaml": try Self.documented(1).replacing("> 1000000", with: "> 0")])
-        let configuration = try Self.documented(0).replacing("8080", with: "\(port.port)").replacing("/var/log/selfheal", with: project.directory)
+        let configuration = try Self.documented(0).replacing("8080", with: "\(port.port)").replacing(
+            "/var/log/selfheal",
+            with: project.directory
+        )
         _ = try Selfheal.write(configuration, "selfheal.yaml", in: project.directory)
         let down = try await project.run("probe", "monitors", "web1")
         #expect(down.status == 1 && down.output.contains("Connection refused"), "\(down)")
@@ -33,7 +36,11 @@ import Testing
         #expect(up.status == 0, "\(up)")
         let run = try await project.run("run", "count.yaml")
         #expect(run.status == 0, "\(run)")
-        #expect(try String(contentsOfFile: "\(project.directory)/notices", encoding: .utf8).contains("file handles are in use"))
+        #expect(
+            try String(contentsOfFile: "\(project.directory)/notices", encoding: .utf8).contains(
+                "file handles are in use"
+            )
+        )
     }
 
     @Test(arguments: [
@@ -56,7 +63,9 @@ import Testing
         let marker = "86400.\(Int.random(in: 1...1_000_000))"
         let output = try await Self.probe("plugin", "sh -c 'sleep \(marker) & \(ending)'", "--timeout", "2s")
         #expect(!output.contains(#""answered": true"#), "\(output)")
-        try await waitUntil("the child to be gone", within: .seconds(30)) { try runProgram("/usr/bin/pgrep", ["-f", "^sleep \(marker)"]) == 1 }
+        try await waitUntil("the child to be gone", within: .seconds(30)) {
+            try runProgram("/usr/bin/pgrep", ["-f", "^sleep \(marker)"]) == 1
+        }
     }
 
     @Test func `a plug-in gets its target and its secret, and no other variable`() async throws {
@@ -82,7 +91,10 @@ import Testing
         let runbook = try Self.documented(1)
         let project = try Project([
             "good.yaml": runbook, "typo.yaml": runbook.replacing("outputs.used", with: "outputs.usde"),
-            "expression.yaml": runbook.replacing("open_files.py }", with: "open_files.py, input: a }").replacing(/command: [^,]*/, with: #"command: "a ${{ run.id }}""#),
+            "expression.yaml": runbook.replacing("open_files.py }", with: "open_files.py, input: a }").replacing(
+                /command: [^,]*/,
+                with: #"command: "a ${{ run.id }}""#
+            ),
             "good.test.yaml": """
             tests: good.yaml
             given: { cluster: { brokers: 1 }, start: { at: 1s } }
@@ -117,10 +129,14 @@ import Testing
             """
         let project = try Project(["selfheal.yaml": configuration])
         let shown = try await project.run("config", "show")
-        for text in ["v.value <= 10000.0", "sum() >= 1.0", "OneMinuteRate", "result.value >= 100.0", "result.value <= 9.0", "socket"] {
+        for text in [
+            "v.value <= 10000.0", "sum() >= 1.0", "OneMinuteRate", "result.value >= 100.0", "result.value <= 9.0",
+            "socket",
+        ] {
             #expect(shown.status == 0 && shown.output.contains(text), "\(text): \(shown)")
         }
-        let wrong = try await Project(["selfheal.yaml": configuration.replacing("lag_threshold", with: "log_threshold")]).run("config", "check")
+        let wrong = try await Project(["selfheal.yaml": configuration.replacing("lag_threshold", with: "log_threshold")]
+        ).run("config", "check")
         #expect(wrong.status == 1 && "\(wrong)".contains("name it after one of kafka_lag, broker_health"), "\(wrong)")
     }
 }

@@ -41,7 +41,12 @@ package enum PodCheck {
             return Finding(node, .wrong, "the pod \(pod) does not exist", remedy: "correct the node's 'pod' or 'host'")
         }
         guard state.hasController else {
-            return Finding(node, .wrong, "no controller would replace the pod \(pod)", remedy: "run it in a StatefulSet")
+            return Finding(
+                node,
+                .wrong,
+                "no controller would replace the pod \(pod)",
+                remedy: "run it in a StatefulSet"
+            )
         }
         guard try await client.mayEvict(pod) else {
             let remedy = "allow the account to 'create' pods/eviction in the namespace '\(pod.namespace)'"

@@ -69,7 +69,9 @@ struct CredentialPlugin: Hashable, Sendable {
             }
             let left = status?["expirationTimestamp"]?.stringValue.flatMap(Self.seconds(until:)) ?? Self.lifetime
             // The margin covers a request that is on its way.
-            return (.success(Credential(token: token, identity: identity)), .now + .seconds(min(left, Self.lifetime) - 10))
+            return (
+                .success(Credential(token: token, identity: identity)), .now + .seconds(min(left, Self.lifetime) - 10)
+            )
         } catch {
             return (.failure(error), .now + Self.pauseAfterFailure)
         }
@@ -78,7 +80,9 @@ struct CredentialPlugin: Hashable, Sendable {
     private func output() async throws(KubernetesError) -> String {
         let problem: String
         do {
-            let output = try await LocalProgram([self.command] + self.arguments, adding: self.environment).run(within: Self.timeLimit)
+            let output = try await LocalProgram([self.command] + self.arguments, adding: self.environment).run(
+                within: Self.timeLimit
+            )
             guard output.status != 0 else {
                 return output.standardOutput
             }

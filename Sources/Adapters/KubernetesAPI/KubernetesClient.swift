@@ -86,7 +86,8 @@ package struct KubernetesClient: Sendable {
         var items: [JSON] = []
         var next = ""
         for _ in 0..<Self.pageLimit {
-            let query = "labelSelector=\(WebURL.escaped(selector))&limit=\(Self.pageSize)&continue=\(WebURL.escaped(next))"
+            let query =
+                "labelSelector=\(WebURL.escaped(selector))&limit=\(Self.pageSize)&continue=\(WebURL.escaped(next))"
             let page = try await self.send("GET", "\(path)?\(query)").get()
             items += page["items"]?.arrayValue ?? []
             next = page["metadata"]?["continue"]?.stringValue ?? ""

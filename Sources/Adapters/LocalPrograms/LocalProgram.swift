@@ -102,7 +102,9 @@ package struct LocalProgram: Sendable {
         } catch let error as SubprocessError where error.code == .outputLimitExceeded {
             return .failure(Failure(message: "printed more than \(Self.outputLimit >> 10) KiB"))
         } catch let error as SubprocessError where [.executableNotFound, .spawnFailed].contains(error.code) {
-            return .failure(Failure(message: "cannot be started; check its path and that it is executable", hasStarted: false))
+            return .failure(
+                Failure(message: "cannot be started; check its path and that it is executable", hasStarted: false)
+            )
         } catch {
             return .failure(Failure(message: "failed: \(error)"))
         }

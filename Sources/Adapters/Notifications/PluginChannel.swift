@@ -29,8 +29,13 @@ struct PluginChannel: Channel {
         }
         guard output.status == 0 else {
             // The arguments may be secrets, which a program's error often quotes.
-            let summary = self.command.dropFirst().filter { $0.count >= 8 }.reduce(output.summary) { $0.replacing($1, with: "<argument>") }
-            throw ChannelFailure(message: "the plug-in '\(self.program)' \(summary)", isRetriable: output.status == Self.temporaryFailure)
+            let summary = self.command.dropFirst().filter { $0.count >= 8 }.reduce(output.summary) {
+                $0.replacing($1, with: "<argument>")
+            }
+            throw ChannelFailure(
+                message: "the plug-in '\(self.program)' \(summary)",
+                isRetriable: output.status == Self.temporaryFailure
+            )
         }
         return (nil, nil)
     }

@@ -77,7 +77,9 @@ package struct HealerOperator: Sendable {
             }
             try await self.report(condition, readyReplicas: ready, of: healer)
         }
-        let watches = [(self.healers, "", healers.version), (self.deployments, KafkaHealer.selector, deployments.version)]
+        let watches = [
+            (self.healers, "", healers.version), (self.deployments, KafkaHealer.selector, deployments.version),
+        ]
         let failure = await withTaskGroup(of: KubernetesError?.self) { [seconds] group in
             for (path, selector, version) in watches {
                 group.addTask { await self.watch(path, selector, since: version, seconds: seconds) }
@@ -90,7 +92,12 @@ package struct HealerOperator: Sendable {
         }
     }
 
-    private func watch(_ path: String, _ selector: String, since version: String, seconds: Int) async -> KubernetesError? {
+    private func watch(
+        _ path: String,
+        _ selector: String,
+        since version: String,
+        seconds: Int
+    ) async -> KubernetesError? {
         do {
             if try await self.client.watch(path, selector: selector, since: version, seconds: seconds) == .expired {
                 self.log("the watch of \(path) has expired; listing again")
@@ -102,7 +109,9 @@ package struct HealerOperator: Sendable {
     }
 
     private func reconcile(_ healer: KafkaHealer) async throws(KubernetesError) -> (Condition, readyReplicas: Int64) {
-        let (configMap, deployment) = ("\(self.configMaps)/\(healer.configMapName)", "\(self.deployments)/\(healer.name)")
+        let (configMap, deployment) = (
+            "\(self.configMaps)/\(healer.configMapName)", "\(self.deployments)/\(healer.name)"
+        )
         var ready: Int64 = 0
         for (kind, path) in [("ConfigMap", configMap), ("Deployment", deployment)] {
             let existing = try await self.client.object(at: path)
@@ -143,13 +152,20 @@ package struct HealerOperator: Sendable {
     }
 
     /// Writes the status if it has changed.
-    private func report(_ condition: Condition, readyReplicas: Int64, of healer: KafkaHealer) async throws(KubernetesError) {
+    private func report(
+        _ condition: Condition,
+        readyReplicas: Int64,
+        of healer: KafkaHealer
+    ) async throws(KubernetesError) {
         let state = JSON.string(condition.isReady ? "True" : "False")
         let last = healer.json["status"]?["conditions"]?[0]
         let since = last?["status"] == state ? last?["lastTransitionTime"]?.stringValue : nil
         let ready: JSON = [
-            "type": "Ready", "status": state, "reason": .string(condition.reason), "message": .string(condition.message),
-            "lastTransitionTime": .string(since ?? CivilDateTime(unixMilliseconds: SystemWallClock().now.milliseconds).rfc3339),
+            "type": "Ready", "status": state, "reason": .string(condition.reason),
+            "message": .string(condition.message),
+            "lastTransitionTime": .string(
+                since ?? CivilDateTime(unixMilliseconds: SystemWallClock().now.milliseconds).rfc3339
+            ),
         ]
         let status: JSON = [
             "observedGeneration": healer.json["metadata"]?["generation"] ?? 0, "readyReplicas": .int(readyReplicas),
@@ -159,7 +175,12 @@ package struct HealerOperator: Sendable {
             return
         }
         let path = "\(self.healers)/\(healer.name)/status"
-        let reply = try await self.client.send("PATCH", path, body: ["status": status], as: "application/merge-patch+json")
+        let reply = try await self.client.send(
+            "PATCH",
+            path,
+            body: ["status": status],
+            as: "application/merge-patch+json"
+        )
         // The resource may have been deleted since it was listed.
         if reply.status != 404 {
             _ = try reply.get()

@@ -57,10 +57,16 @@ struct KafkaHealer {
         let files = self.files
         // The resource's author must not be able to read the operator's files or variables.
         let sources = ConfigurationSources(environment: [:]) { path in
-            files[path]?.stringValue.map { .success(Array($0.utf8)) } ?? .failure(.init(reason: "it is not in 'runbooks'", isMissing: true))
+            files[path]?.stringValue.map { .success(Array($0.utf8)) }
+                ?? .failure(.init(reason: "it is not in 'runbooks'", isMissing: true))
         }
         let text = SourceFile(path: Self.configurationFile, text: files[Self.configurationFile]?.stringValue ?? "")
-        let loaded = SelfhealConfiguration.load(.parse(text, features: .configuration), from: sources, baseDirectory: ".", leavingOutIncompleteChannels: true)
+        let loaded = SelfhealConfiguration.load(
+            .parse(text, features: .configuration),
+            from: sources,
+            baseDirectory: ".",
+            leavingOutIncompleteChannels: true
+        )
         let error = loaded.diagnostics.first { diagnostic in
             // The codes from 500 on judge the nodes, which only the daemon can discover.
             diagnostic.severity == .error && !loaded.isAboutMissingValue(diagnostic)
@@ -85,7 +91,10 @@ struct KafkaHealer {
     }
 
     var configMap: JSON {
-        ["apiVersion": "v1", "kind": "ConfigMap", "metadata": self.metadata(name: self.configMapName), "data": self.files]
+        [
+            "apiVersion": "v1", "kind": "ConfigMap", "metadata": self.metadata(name: self.configMapName),
+            "data": self.files,
+        ]
     }
 
     func deployment(defaultImage: String, serviceAccount: String) -> JSON {
@@ -107,7 +116,9 @@ struct KafkaHealer {
             "replicas": .int(self.replicas), "strategy": ["type": "Recreate"], "selector": ["matchLabels": self.labels],
             "template": template,
         ]
-        return ["apiVersion": "apps/v1", "kind": "Deployment", "metadata": self.metadata(name: self.name), "spec": spec]
+        return [
+            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": self.metadata(name: self.name), "spec": spec,
+        ]
     }
 
     private var volumes: [(name: String, path: String, source: JSON)] {
@@ -117,13 +128,17 @@ struct KafkaHealer {
             ("state", Self.state, claim ?? ["emptyDir": [:]]), ("tmp", "/tmp", ["emptyDir": [:]]),
         ]
         if let secret = self.spec["filesSecret"] {
-            volumes.append(("secrets", "/run/secrets/selfheal", ["secret": ["secretName": secret, "defaultMode": 0o440]]))
+            volumes.append(
+                ("secrets", "/run/secrets/selfheal", ["secret": ["secretName": secret, "defaultMode": 0o440]])
+            )
         }
         return volumes
     }
 
     private func container(_ name: JSON, _ image: JSON) -> JSON {
-        let security: JSON = ["allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": ["drop": ["ALL"]]]
+        let security: JSON = [
+            "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": ["drop": ["ALL"]],
+        ]
         let mounts: [JSON] = self.volumes.map { ["name": .string($0.name), "mountPath": .string($0.path)] }
         return [
             "name": name, "image": image, "securityContext": security, "volumeMounts": .array(mounts),
@@ -140,11 +155,15 @@ struct KafkaHealer {
     private func daemon(_ image: JSON) -> JSON {
         let scheme: JSON = self.spec["config"]?["http"]?["tls"] == nil ? "HTTP" : "HTTPS"
         func probe(_ path: JSON, failures: JSON) -> JSON {
-            ["httpGet": ["path": path, "port": .int(Self.port), "scheme": scheme], "timeoutSeconds": 5, "failureThreshold": failures]
+            [
+                "httpGet": ["path": path, "port": .int(Self.port), "scheme": scheme], "timeoutSeconds": 5,
+                "failureThreshold": failures,
+            ]
         }
         let secrets: [JSON] = self.spec["envSecret"].map { [["secretRef": ["name": $0]]] } ?? []
         let settings: JSON = [
-            "args": ["serve"], "env": [["name": "SELFHEAL_CONFIG", "value": .string("/config/\(Self.configurationFile)")]],
+            "args": ["serve"],
+            "env": [["name": "SELFHEAL_CONFIG", "value": .string("/config/\(Self.configurationFile)")]],
             "envFrom": .array(secrets), "ports": [["name": "http", "containerPort": .int(Self.port)]],
             "startupProbe": probe("/health", failures: 30), "livenessProbe": probe("/health", failures: 6),
             "readinessProbe": probe("/ready", failures: 3),

@@ -38,7 +38,9 @@ struct DiscoveryQuery {
         guard (1...Self.nodeLimit).contains(nodes.count) else {
             throw Failure(message: nodes.isEmpty ? "there are none" : "there are more than \(Self.nodeLimit)")
         }
-        if let bad = nodes.first(where: { !Characters.isName($0.name) || !$0.host.isEmpty && !Characters.isHost($0.host) }) {
+        if let bad = nodes.first(where: {
+            !Characters.isName($0.name) || !$0.host.isEmpty && !Characters.isHost($0.host)
+        }) {
             throw Failure(message: "'\(bad.name.prefix(80).printableLines)' has an invalid name or address")
         }
         let byName = Dictionary(grouping: nodes, by: \.name)
@@ -54,8 +56,13 @@ struct DiscoveryQuery {
         }
     }
 
-    private func pods(_ namespace: String, _ selector: String, _ usesIP: Bool) async throws(Failure) -> [DiscoveredNode] {
-        let client = KubernetesClient(self.discovery.kubernetes, transfer: self.transfer, secrets: self.discovery.secrets)
+    private func pods(_ namespace: String, _ selector: String, _ usesIP: Bool) async throws(Failure) -> [DiscoveredNode]
+    {
+        let client = KubernetesClient(
+            self.discovery.kubernetes,
+            transfer: self.transfer,
+            secrets: self.discovery.secrets
+        )
         let pods: [JSON]
         do {
             pods = try await client.list("/api/v1/namespaces/\(namespace)/pods", selector: selector).items
@@ -67,24 +74,36 @@ struct DiscoveryQuery {
                 return nil
             }
             var host = pod["status"]?["podIP"]?.stringValue ?? ""
-            if !usesIP, let hostname = pod["spec"]?["hostname"]?.stringValue, let service = pod["spec"]?["subdomain"]?.stringValue {
+            if !usesIP, let hostname = pod["spec"]?["hostname"]?.stringValue,
+                let service = pod["spec"]?["subdomain"]?.stringValue
+            {
                 host = "\(hostname).\(service).\(namespace).svc"
             }
             let labels = Self.labels(pod["metadata"]?["labels"])
-            return DiscoveredNode(name: name, host: host, pod: PodName(namespace: namespace, name: name), labels: labels)
+            return DiscoveredNode(
+                name: name,
+                host: host,
+                pod: PodName(namespace: namespace, name: name),
+                labels: labels
+            )
         }
     }
 
     /// Reads the catalog and not the health endpoint, because the unhealthy instances are those to heal.
     private func instances(of service: String, tag: String?) async throws(Failure) -> [DiscoveredNode] {
         let consul = self.discovery.consul
-        let query = [("tag", tag), ("dc", consul?.datacenter)].compactMap { key, value in value.map { "\(key)=\(WebURL.escaped($0))" } }
-        let url = "\(consul?.url ?? Self.localConsul)/v1/catalog/service/\(WebURL.escaped(service))?\(query.joined(separator: "&"))"
+        let query = [("tag", tag), ("dc", consul?.datacenter)].compactMap { key, value in
+            value.map { "\(key)=\(WebURL.escaped($0))" }
+        }
+        let url =
+            "\(consul?.url ?? Self.localConsul)/v1/catalog/service/\(WebURL.escaped(service))?\(query.joined(separator: "&"))"
         var request = HTTPRequest(url: url, responseLimit: Self.bodyLimit, trustedAuthorities: consul?.authorities)
         let response: HTTPResponse
         do {
             if let token = consul?.token {
-                request.headers = [HTTPHeader("X-Consul-Token", try SecretReading.read(token, evenIfExposed: true).reveal())]
+                request.headers = [
+                    HTTPHeader("X-Consul-Token", try SecretReading.read(token, evenIfExposed: true).reveal())
+                ]
             }
             response = try await self.transfer.perform(request)
         } catch {

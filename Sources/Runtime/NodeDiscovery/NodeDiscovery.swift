@@ -54,7 +54,9 @@ package final class NodeDiscovery: Sendable {
     /// - Returns: Whether the nodes have changed.
     package func refresh(_ discovery: Discovery) async -> Bool {
         let due = self.state.withLock { state in
-            discovery.sources.filter { source in state.asked[source.name].map { .now >= $0 + source.interval.duration } ?? true }
+            discovery.sources.filter { source in
+                state.asked[source.name].map { .now >= $0 + source.interval.duration } ?? true
+            }
         }
         let hasChanged = due.isEmpty ? false : await self.ask(due, of: discovery)
         self.save(discovery)
@@ -115,7 +117,8 @@ package final class NodeDiscovery: Sendable {
 
     /// A missing or damaged file counts as empty, because the sources can be asked again.
     private static func read(_ path: String) -> Answers {
-        (try? JSONDecoding.decode(Answers.self, from: JSON(parsing: WholeFile.read(path, limit: self.fileLimit)))) ?? [:]
+        (try? JSONDecoding.decode(Answers.self, from: JSON(parsing: WholeFile.read(path, limit: self.fileLimit))))
+            ?? [:]
     }
 
     private func save(_ discovery: Discovery) {

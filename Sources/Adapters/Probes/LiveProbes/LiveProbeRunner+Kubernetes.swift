@@ -33,7 +33,8 @@ extension LiveProbeRunner {
             return ["problem": .string(error.message)]
         }
         let pods = "namespaces/\(asked.namespace)/pods"
-        let path = asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(WebURL.escaped(asked["selector"] ?? ""))"
+        let path =
+            asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(WebURL.escaped(asked["selector"] ?? ""))"
         let deadline = ContinuousClock.now + timeout.duration
         var facts = await self.askForJSON(Self.request(path, login), in: inventory, timeout) {
             KubernetesAnswer(asked, $0, $1).facts

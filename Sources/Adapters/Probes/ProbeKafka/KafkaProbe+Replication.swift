@@ -185,7 +185,8 @@ extension KafkaReport {
         self.underReplicated = underReplicated
         self.reassigning = adding?.count
         self.laggingReplicas = self.id == nil ? nil : lagging
-        self.hostedReplicas = self.id == nil ? nil : topics.reduce(0) { $0 + $1.partitions.count(where: \.isMemberReplica) }
+        self.hostedReplicas =
+            self.id == nil ? nil : topics.reduce(0) { $0 + $1.partitions.count(where: \.isMemberReplica) }
         // Kafka lists every replica of a dead broker as offline; only on a live broker does it mean a failed log directory.
         self.offlineReplicas = self.serving == true ? offlineReplicas : nil
     }

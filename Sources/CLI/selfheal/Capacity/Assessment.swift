@@ -20,7 +20,9 @@ struct Assessment {
     /// Returns `nil` if the file is not an assessment; prints the first wrong value and exits with status 1.
     init?(path: String) throws {
         guard case .success(let bytes) = TextFile.readStored(path),
-            let root = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration).root?["infrastructure_assessment"]
+            let root = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration).root?[
+                "infrastructure_assessment"
+            ]
         else {
             return nil
         }
@@ -31,7 +33,9 @@ struct Assessment {
             }
             guard let value = node?.scalar.flatMap({ Double($0.text) }), (0...Self.largest).contains(value) else {
                 let line = (node ?? root).span.start.line
-                Terminal.printMessage("\(path):\(line): '\(section).\(key)' must be a number from 0 to \(Int(Self.largest))")
+                Terminal.printMessage(
+                    "\(path):\(line): '\(section).\(key)' must be a number from 0 to \(Int(Self.largest))"
+                )
                 throw ExitCode.negativeResult
             }
             return value

@@ -39,8 +39,8 @@ struct Capacity: ParsableCommand {
         let assessment = try Assessment(path: self.configuration.resolvedPath)
         let workload = try assessment.map(self.workload) ?? self.workload(of: self.configuration.loadForReading())
         let estimate = CapacityEstimate(workload)
-        let rows = [
-            (name: "CPU", key: "cpu_cores", unit: "cores", needed: estimate.cores, available: assessment?.cores),
+        let rows: [(name: String, key: String, unit: String, needed: Double, available: Double?)] = [
+            ("CPU", "cpu_cores", "cores", estimate.cores, assessment?.cores),
             ("Memory", "memory_mb", "MB", estimate.memoryMegabytes, assessment?.memoryMegabytes),
             ("Disk", "disk_mb", "MB", estimate.diskMegabytes, assessment?.diskMegabytes),
         ]
@@ -49,19 +49,33 @@ struct Capacity: ParsableCommand {
         switch self.format {
         case .json:
             let inputs: JSON = [
-                "nodes": .int(Int64(workload.nodes)), "probes_per_second": .double(rate), "stored_runs": .int(Int64(workload.storedRuns)),
-                "unmeasured_probes": .array(estimate.unmeasured.map { .string($0) }), "insufficient": .array(short.map { .string($0) }),
+                "nodes": .int(Int64(workload.nodes)), "probes_per_second": .double(rate),
+                "stored_runs": .int(Int64(workload.storedRuns)),
+                "unmeasured_probes": .array(estimate.unmeasured.map { .string($0) }),
+                "insufficient": .array(short.map { .string($0) }),
             ]
-            Terminal.output(JSON.object(rows.map { JSONMember($0.key, .double($0.needed)) } + (inputs.members ?? [])).prettyText)
+            Terminal.output(
+                JSON.object(rows.map { JSONMember($0.key, .double($0.needed)) } + (inputs.members ?? [])).prettyText
+            )
         case .text:
-            Terminal.output("\(workload.nodes.counted("node")), \(Self.text(rate)) probes per second, \(workload.storedRuns.counted("stored run"))\n")
+            Terminal.output(
+                "\(workload.nodes.counted("node")), \(Self.text(rate)) probes per second, \(workload.storedRuns.counted("stored run"))\n"
+            )
             for row in rows {
-                let verdict = row.available.map { " (\(Self.text($0)) available: \(short.contains(row.key) ? "not enough" : "enough"))" }
-                Terminal.output("\(row.name):\(String(repeating: " ", count: 7 - row.name.count))\(Self.text(row.needed)) \(row.unit)\(verdict ?? "")")
+                let verdict = row.available.map {
+                    " (\(Self.text($0)) available: \(short.contains(row.key) ? "not enough" : "enough"))"
+                }
+                Terminal.output(
+                    "\(row.name):\(String(repeating: " ", count: 7 - row.name.count))\(Self.text(row.needed)) \(row.unit)\(verdict ?? "")"
+                )
             }
-            Terminal.output("\nThese are averages while monitoring. Provide twice as much, and one core for starts, reloads and runs.")
+            Terminal.output(
+                "\nThese are averages while monitoring. Provide twice as much, and one core for starts, reloads and runs."
+            )
             if !estimate.unmeasured.isEmpty {
-                Terminal.output("The cost of these probes is assumed, not measured: \(estimate.unmeasured.joined(separator: ", ")).")
+                Terminal.output(
+                    "The cost of these probes is assumed, not measured: \(estimate.unmeasured.joined(separator: ", "))."
+                )
             }
         }
         if !short.isEmpty {
@@ -73,7 +87,9 @@ struct Capacity: ParsableCommand {
         let nodes = configuration.spanningInventory.nodes
         var workload = CapacityEstimate.Workload(nodes: nodes.count)
         for monitor in nodes.flatMap(\.allMonitors) {
-            workload.probeRates[monitor.probe.method, default: 0] += Self.rate(every: monitor.every ?? configuration.watch.every)
+            workload.probeRates[monitor.probe.method, default: 0] += Self.rate(
+                every: monitor.every ?? configuration.watch.every
+            )
         }
         let (retention, log) = (configuration.watch.retention, configuration.logging)
         let days = retention.age.map { Double($0.count) / 86_400_000 } ?? Self.daysWithoutRetention
@@ -87,7 +103,9 @@ struct Capacity: ParsableCommand {
         let rate = Self.rate(every: MonitorSettings().every)
         return CapacityEstimate.Workload(
             nodes: assessment.brokers + assessment.zookeepers,
-            probeRates: ["socket": Double(assessment.brokers) * rate, "zookeeper": Double(assessment.zookeepers) * rate].filter { $0.value > 0 },
+            probeRates: [
+                "socket": Double(assessment.brokers) * rate, "zookeeper": Double(assessment.zookeepers) * rate,
+            ].filter { $0.value > 0 },
             storedRuns: Int(self.runsPerDay * Self.daysWithoutRetention)
         )
     }

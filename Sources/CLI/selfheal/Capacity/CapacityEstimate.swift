@@ -36,7 +36,8 @@ struct CapacityEstimate {
         }
         self.memoryMegabytes = Self.baseMegabytes + nodes * Self.nodeMegabytes
         self.diskMegabytes =
-            Self.emptyStoreMegabytes + nodes * Self.storedNodeMegabytes + Double(workload.storedRuns) * Self.runMegabytes
+            Self.emptyStoreMegabytes + nodes * Self.storedNodeMegabytes + Double(workload.storedRuns)
+            * Self.runMegabytes
             + Double(workload.logBytes ?? 0) / 1_048_576
         self.unmeasured = workload.probeRates.keys.filter { Self.probeSeconds[$0] == nil }.sorted()
     }

@@ -47,7 +47,9 @@ struct KubernetesOperator: AsyncParsableCommand {
             try await healerOperator.check()
         } catch {
             Terminal.printMessage("cannot list the KafkaHealer resources: \(error.message)")
-            Terminal.printMessage("help: the Helm chart installs their definition and roles; outside a pod, pass --kubeconfig")
+            Terminal.printMessage(
+                "help: the Helm chart installs their definition and roles; outside a pod, pass --kubeconfig"
+            )
             throw ExitCode.weFailed
         }
         Terminal.printMessage("reconciling the KafkaHealer resources of the namespace '\(self.namespace)'")

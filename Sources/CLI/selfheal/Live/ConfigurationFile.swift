@@ -52,7 +52,8 @@ struct ConfigurationOption: ParsableArguments {
 
     @Option(
         name: .customLong("config"),
-        help: "The configuration file. Overrides SELFHEAL_CONFIG and CONFIG_PATH. (default: \(ConfigurationOption.defaultPath))"
+        help:
+            "The configuration file. Overrides SELFHEAL_CONFIG and CONFIG_PATH. (default: \(ConfigurationOption.defaultPath))"
     )
     var path: String?
 

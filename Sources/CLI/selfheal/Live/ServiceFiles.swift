@@ -100,7 +100,9 @@ final class ServiceFiles: Sendable {
     /// Keeps asking the sources of discovered nodes, and requests a reload when their answers change.
     func keepDiscovering() async {
         while (try? await Task.sleep(for: .seconds(1), clock: .continuous)) != nil {
-            if let discovery = self.found.withLock({ $0.discovery }), await ConfigurationOption.discovery.refresh(discovery) {
+            if let discovery = self.found.withLock({ $0.discovery }),
+                await ConfigurationOption.discovery.refresh(discovery)
+            {
                 self.requestReload()
             }
         }

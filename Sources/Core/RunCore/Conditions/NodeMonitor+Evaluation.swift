@@ -82,7 +82,10 @@ extension NodeMonitor {
         }
         let target = NodeValue.unobserved(node)
         let type = self.probe.descriptor.resultType
-        let result = NodeValue.result(type, of: node.name, target, .facts(facts)).adding(self.outputs, of: StepName(self.title))
+        let result = NodeValue.result(type, of: node.name, target, .facts(facts)).adding(
+            self.outputs,
+            of: StepName(self.title)
+        )
         let variables = ["result": result, "target": target]
         switch Self.evaluate(healthy.cel, variables) {
         case .bool(true): facts["serving"] = .bool(true)

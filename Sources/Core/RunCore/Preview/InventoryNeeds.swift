@@ -38,7 +38,8 @@ struct InventoryNeeds {
 
     func unmet(by state: PlanState, _ targets: PlanPreview.TargetPreview?) -> [UnmetNeed] {
         // A step that the parameters turn off needs nothing.
-        if let when = state.when, when.cel.freeNames == ["parameters"], case .bool(false) = self.context.evaluate(when) {
+        if let when = state.when, when.cel.freeNames == ["parameters"], case .bool(false) = self.context.evaluate(when)
+        {
             return []
         }
         var nodes = (targets?.candidates ?? []).compactMap { self.context.inventory[$0] }

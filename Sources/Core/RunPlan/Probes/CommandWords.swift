@@ -23,7 +23,9 @@ package enum CommandWords {
             }
         }
         words += word.map { [$0] } ?? []
-        guard quote == nil, let program = words.first, !program.isEmpty, program.hasPrefix("/") || !program.contains("/") else {
+        guard quote == nil, let program = words.first, !program.isEmpty,
+            program.hasPrefix("/") || !program.contains("/")
+        else {
             return nil
         }
         return words

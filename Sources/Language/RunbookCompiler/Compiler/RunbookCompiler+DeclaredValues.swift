@@ -13,7 +13,8 @@ extension RunbookCompiler {
             return nil
         }
         if !step.mayHaveOutputs {
-            let help = "outputs are read from 'run', from 'request', and from 'probe' or 'wait' with ssh, http or plugin"
+            let help =
+                "outputs are read from 'run', from 'request', and from 'probe' or 'wait' with ssh, http or plugin"
             self.report(.keyWithoutEffect("outputs", verb: step.verb.word, at: first.name.span, help: help))
         }
         return self.outputs(step.outputs)

@@ -101,7 +101,8 @@ extension Diagnostic {
         Self(
             code: Code(264),
             severity: .error,
-            message: hasExpression ? "a plug-in's command cannot contain expressions" : "this is not a plug-in's command",
+            message: hasExpression
+                ? "a plug-in's command cannot contain expressions" : "this is not a plug-in's command",
             span: span,
             help: hasExpression
                 ? "pass values in 'input'; a Nagios command has $HOSTADDRESS$ and $HOSTNAME$"

@@ -50,7 +50,10 @@ extension ConfigurationReader {
             let labels = Self.adding(node.labels, to: entry["labels"]?.mapping ?? [], at: span)
             let key = YAMLScalar(text: "labels", style: .plain, span: span)
             let all = shared + [YAMLPair(key: key, value: YAMLNode(kind: .mapping(labels), span: span))]
-            return YAMLNode(kind: .mapping(Self.adding(values, to: all, numbers: ["port", "id"], at: span)), span: entry.span)
+            return YAMLNode(
+                kind: .mapping(Self.adding(values, to: all, numbers: ["port", "id"], at: span)),
+                span: entry.span
+            )
         }
     }
 

@@ -24,7 +24,8 @@ package struct DiscoverySource: Hashable, Sendable {
         switch self.kind {
         case .kubernetes(let namespace, let selector, let usesIP):
             "the pods '\(selector)' in '\(namespace)'\(usesIP ? " by IP address" : "")"
-        case .consul(let service, let tag): "the Consul service '\(service)'\(tag.map { " with the tag '\($0)'" } ?? "")"
+        case .consul(let service, let tag):
+            "the Consul service '\(service)'\(tag.map { " with the tag '\($0)'" } ?? "")"
         case .file(let path): "the file '\(path)'"
         }
     }

@@ -47,7 +47,11 @@ extension KeyTable {
             Key("log_dir", .text, "The directory of the transaction log, if it is not the data directory."),
             Key("roles", .identifiers, "Further roles by which runbooks select the node."),
             Key("labels", .map(.text), "Labels that expressions can read."),
-            Key("ssh", .either(.word(["none"]), .table(.nodeSSH)), "SSH settings that override the top-level 'ssh', or 'none' for no SSH access."),
+            Key(
+                "ssh",
+                .either(.word(["none"]), .table(.nodeSSH)),
+                "SSH settings that override the top-level 'ssh', or 'none' for no SSH access."
+            ),
             Key("services", .services, "Service commands of this node. They override the top-level 'services'."),
             Key(
                 "monitors",

@@ -19,7 +19,11 @@ extension KeyTable {
                 .int(0...86_400),
                 "A lower bound for every cooldown, including those of triggers."
             ),
-            Key("actions", .texts, "Built-in runbooks for the daemon, by name. Those with triggers are watched, and operators can start the others."),
+            Key(
+                "actions",
+                .texts,
+                "Built-in runbooks for the daemon, by name. Those with triggers are watched, and operators can start the others."
+            ),
             Key("cascade_failure_detection", .table(.cascadeDetection), "The trigger of 'cascade_failure'."),
             Key("conservative_recovery", .table(.conservativeRecovery), "The timing of 'cascade_failure'."),
             Key("zookeeper", .table(.zookeeperRecovery), "Requirements for 'zookeeper_quorum_loss'."),

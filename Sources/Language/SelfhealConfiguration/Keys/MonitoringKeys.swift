@@ -60,7 +60,11 @@ extension KeyTable {
             .text,
             "The condition for the node to be up, over 'result' and 'target'. It replaces the probe's own rule. 'jmx' and 'prometheus' need it."
         ),
-        Key("outputs", .map(.table(.output)), "Typed values in the result of 'plugin', 'http' or 'ssh', for 'result.outputs.NAME'."),
+        Key(
+            "outputs",
+            .map(.table(.output)),
+            "Typed values in the result of 'plugin', 'http' or 'ssh', for 'result.outputs.NAME'."
+        ),
         Key(
             "interval",
             .duration(atLeast: .seconds(1)),

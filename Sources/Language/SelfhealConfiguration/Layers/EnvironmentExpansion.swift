@@ -79,7 +79,8 @@ struct EnvironmentExpansion {
 
     /// Expands all supported sections.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
-        var root = self.expand(root, skipping: UnsupportedKeys.root.union(ExternalServers.sections).union(["plugins"])) {
+        var root = self.expand(root, skipping: UnsupportedKeys.root.union(ExternalServers.sections).union(["plugins"]))
+        {
             UnsupportedKeys.inside($0)
         }
         guard var pairs = root.mapping else {

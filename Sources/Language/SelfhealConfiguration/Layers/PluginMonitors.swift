@@ -35,7 +35,9 @@ struct PluginMonitors {
                         return
                     }
                     if plugin.pair("config") == nil {
-                        self.sink.report(.lacking("'config'", for: key, help: "add its checks there, or set 'enabled: false'"))
+                        self.sink.report(
+                            .lacking("'config'", for: key, help: "add its checks there, or set 'enabled: false'")
+                        )
                     }
                     plugin.section("config") { config, _ in
                         let brokers = root["cluster"]?["kafka_brokers"]?.sequence?.count ?? 0
@@ -69,7 +71,12 @@ struct PluginMonitors {
     private func queries(_ config: inout MappingReader, brokers: Int) -> [YAMLNode] {
         let url = config.text("prometheus_url")?.value ?? ""
         let queries = config.named("custom_queries", "a mapping of names to queries") ?? []
-        let thresholds = self.thresholds("alert_thresholds", config, for: queries.map(\.name.value), endings: ["threshold"])
+        let thresholds = self.thresholds(
+            "alert_thresholds",
+            config,
+            for: queries.map(\.name.value),
+            endings: ["threshold"]
+        )
         return queries.enumerated().map { index, query in
             let conditions = thresholds[index].map { threshold in
                 // A health query has one series with the value 1 for each broker that is up.
@@ -80,7 +87,9 @@ struct PluginMonitors {
             let text = config.text(query.value, query.name.value)?.value ?? ""
             let monitor: JSON = [
                 "name": .string(query.name.value), "prometheus": ["url": .string(url), "query": .string(text)],
-                "healthy": .string(conditions.isEmpty ? "size(result.values) >= 0" : conditions.joined(separator: " && ")),
+                "healthy": .string(
+                    conditions.isEmpty ? "size(result.values) >= 0" : conditions.joined(separator: " && ")
+                ),
             ]
             return YAMLNode(monitor, at: query.name.span)
         }
@@ -90,11 +99,15 @@ struct PluginMonitors {
         let beans = config.texts("jmx_metrics") ?? []
         let names = beans.map { bean in
             let properties = bean.value.split { $0 == ":" || $0 == "," }
-            return String((properties.first { $0.hasPrefix("name=") } ?? properties.last ?? "").drop { $0 != "=" }.dropFirst())
+            return String(
+                (properties.first { $0.hasPrefix("name=") } ?? properties.last ?? "").drop { $0 != "=" }.dropFirst()
+            )
         }
         let thresholds = self.thresholds("thresholds", config, for: names, endings: ["min", "max"])
         return beans.enumerated().map { index, bean in
-            let conditions = thresholds[index].map { "result.value \($0.words.last == "min" ? ">=" : "<=") \($0.value)" }
+            let conditions = thresholds[index].map {
+                "result.value \($0.words.last == "min" ? ">=" : "<=") \($0.value)"
+            }
             let attribute: JSON = names[index].hasSuffix("PerSec") ? "OneMinuteRate" : "Value"
             let monitor: JSON = [
                 "name": .string(names[index]), "roles": ["kafka_broker"], "optional": true,
@@ -116,9 +129,11 @@ struct PluginMonitors {
         for (name, node) in config.named(key, "a mapping of names to numbers") ?? [] {
             let words = Self.words(of: name.value)
             let matches = checks.indices.filter { Set(Self.words(of: checks[$0])).isSuperset(of: words.dropLast()) }
-            guard matches.count == 1, endings.contains(words.last ?? ""), let value = node.scalar.flatMap({ Double($0.text) }), value.isFinite
+            guard matches.count == 1, endings.contains(words.last ?? ""),
+                let value = node.scalar.flatMap({ Double($0.text) }), value.isFinite
             else {
-                let help = "give it a number, and name it after one of \(checks.joined(separator: ", ")), ending in _\(endings.joined(separator: " or _"))"
+                let help =
+                    "give it a number, and name it after one of \(checks.joined(separator: ", ")), ending in _\(endings.joined(separator: " or _"))"
                 self.sink.report(.lacking("exactly one check of that name", for: name, help: help))
                 continue
             }
@@ -135,13 +150,21 @@ struct PluginMonitors {
 
 extension YAMLNode {
     fileprivate init(_ json: JSON, at span: SourceSpan) {
-        func scalar(_ text: String, _ style: YAMLScalar.Style) -> YAMLScalar { YAMLScalar(text: text, style: style, span: span) }
+        func scalar(_ text: String, _ style: YAMLScalar.Style) -> YAMLScalar {
+            YAMLScalar(text: text, style: style, span: span)
+        }
         if let members = json.members {
-            self.init(kind: .mapping(members.map { YAMLPair(key: scalar($0.name, .plain), value: Self($0.value, at: span)) }), span: span)
+            self.init(
+                kind: .mapping(members.map { YAMLPair(key: scalar($0.name, .plain), value: Self($0.value, at: span)) }),
+                span: span
+            )
         } else if let elements = json.arrayValue {
             self.init(kind: .sequence(elements.map { Self($0, at: span) }), span: span)
         } else {
-            self.init(kind: .scalar(json.stringValue.map { scalar($0, .doubleQuoted) } ?? scalar(json.text, .plain)), span: span)
+            self.init(
+                kind: .scalar(json.stringValue.map { scalar($0, .doubleQuoted) } ?? scalar(json.text, .plain)),
+                span: span
+            )
         }
     }
 
@@ -182,7 +205,11 @@ extension KeyTable {
                 [
                     Key("prometheus_url", .text, required: true, "The server's address."),
                     Key("custom_queries", .map(.text), required: true, "PromQL queries, by name."),
-                    Key("alert_thresholds", .map(.number), "NAME_threshold is a query's maximum, or with 'health' the least share of brokers."),
+                    Key(
+                        "alert_thresholds",
+                        .map(.number),
+                        "NAME_threshold is a query's maximum, or with 'health' the least share of brokers."
+                    ),
                 ]
             ),
             plugin(
@@ -190,7 +217,11 @@ extension KeyTable {
                 "MBeans that become monitors of the brokers, which need a port 'jolokia'.",
                 [
                     Key("jmx_metrics", .texts, required: true, "The names of the MBeans."),
-                    Key("thresholds", .map(.number), "NAME_min and NAME_max limit an MBean's value or one-minute rate."),
+                    Key(
+                        "thresholds",
+                        .map(.number),
+                        "NAME_min and NAME_max limit an MBean's value or one-minute rate."
+                    ),
                 ]
             ),
         ]

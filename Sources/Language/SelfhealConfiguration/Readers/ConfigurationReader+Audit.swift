@@ -34,3 +34,34 @@ extension ConfigurationReader {
         return settings
     }
 }
+
+extension KeyTable {
+    static let audit = KeyTable(
+        "audit",
+        [
+            Key("enabled", .bool, default: true, "Whether anything is recorded."),
+            Key(
+                "log_all_access",
+                .bool,
+                default: true,
+                "Whether requests that succeed are recorded. The changes that they make always are."
+            ),
+            Key("log_failed_attempts", .bool, default: true, "Whether refused requests are recorded."),
+            Key(
+                "retention_days",
+                .int(1...36_500),
+                default: 365,
+                "The age at which a record is deleted. Its hash is kept."
+            ),
+            Key("encryption_at_rest", .bool, default: false, "Whether new records are encrypted in the store."),
+            Key("channels", .texts, "The channels that receive the signed checkpoints."),
+            Key(
+                "checkpoint_interval",
+                .duration(atLeast: .seconds(1)),
+                default: "1m",
+                "The time between checkpoints, while there are new records."
+            ),
+            Key("key_directory", .path, "The directory of the signing and encryption keys. Defaults to the store's."),
+        ]
+    )
+}

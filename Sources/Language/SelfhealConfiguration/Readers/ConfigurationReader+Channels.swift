@@ -65,7 +65,9 @@ extension ConfigurationReader {
     }
 
     private func pluginCommand(_ reader: inout MappingReader) -> [String]? {
-        guard reader.require("command", because: "write command: [PROGRAM, ARGUMENT]") != nil, let words = reader.texts("command") else {
+        guard reader.require("command", because: "write command: [PROGRAM, ARGUMENT]") != nil,
+            let words = reader.texts("command")
+        else {
             return nil
         }
         return words.enumerated().map { index, word in
@@ -385,7 +387,10 @@ extension ConfigurationReader.KindWord {
             self.table("Appends one JSON line per notification.", Key("path", .path, required: true, "The file."))
         case .console: self.table("Prints to the engine's standard error.")
         case .plugin:
-            self.table("Runs a program for each notification.", Key("command", .command, required: true, "The program and its arguments."))
+            self.table(
+                "Runs a program for each notification.",
+                Key("command", .command, required: true, "The program and its arguments.")
+            )
         case .pagerduty: self.table("Triggers and resolves alerts in PagerDuty.", including: [.pagerDuty])
         case .sms: self.table("Sends text messages through Twilio or an HTTP gateway.", including: [.sms])
         case .teams: self.table("Posts cards to a workflow of Microsoft Teams.", including: [.post])

@@ -21,17 +21,26 @@ extension ConfigurationReader {
             for pair in reader.pairs(of: ["url", "in_cluster", "token", "ca_file"]) {
                 self.sink.report(.sameMeaning(pair.key.text, "kubeconfig", at: pair.key.span, first: kubeconfig.span))
             }
-            return KubernetesAccess(kubeconfig: self.directories.resolve(kubeconfig), context: reader.text("context")?.value)
+            return KubernetesAccess(
+                kubeconfig: self.directories.resolve(kubeconfig),
+                context: reader.text("context")?.value
+            )
         }
         if let span = reader.keySpan("context") {
-            self.sink.report(.lacking("'kubeconfig'", for: Spanned("context", at: span), help: "name the file that has it"))
+            self.sink.report(
+                .lacking("'kubeconfig'", for: Spanned("context", at: span), help: "name the file that has it")
+            )
         }
         if reader.flag("in_cluster") {
             if let url = reader.text("url"), let span = reader.keySpan("in_cluster") {
                 self.sink.report(.sameMeaning("url", "in_cluster", at: url.span, first: span))
             }
             let usual = KubernetesAccess.inCluster
-            return KubernetesAccess(url: usual.url, token: source ?? usual.token, authorities: authorities ?? usual.authorities)
+            return KubernetesAccess(
+                url: usual.url,
+                token: source ?? usual.token,
+                authorities: authorities ?? usual.authorities
+            )
         }
         let help = "add 'in_cluster: true', 'kubeconfig: PATH', or the API server's address: url: https://10.96.0.1:443"
         guard let url = reader.requiredText("url", because: help) else {

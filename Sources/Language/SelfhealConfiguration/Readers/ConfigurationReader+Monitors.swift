@@ -98,7 +98,13 @@ extension ConfigurationReader {
             return nil
         }
         entry.roles = [role]
-        return (entry, entry.applied(to: NodeMonitor(probe: checked.probe, healthy: checked.healthy, outputs: checked.outputs), settings))
+        return (
+            entry,
+            entry.applied(
+                to: NodeMonitor(probe: checked.probe, healthy: checked.healthy, outputs: checked.outputs),
+                settings
+            )
+        )
     }
 
     private func probeMonitor(_ node: YAMLNode, keys: KeyTable, named defaultName: Spanned<String>?) -> MonitorEntry? {

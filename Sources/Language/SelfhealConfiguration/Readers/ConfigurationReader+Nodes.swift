@@ -135,7 +135,14 @@ extension ConfigurationReader {
         }
         // The top-level defaults do not apply to pods, which rarely run sshd.
         if own?.scalar?.text != "none", own != nil || node["pod"] == nil {
-            placed.node.ssh = self.access(to: text.value, own, host: host.value, at: text.span, roles: placed.node.roles, access)
+            placed.node.ssh = self.access(
+                to: text.value,
+                own,
+                host: host.value,
+                at: text.span,
+                roles: placed.node.roles,
+                access
+            )
         }
         self.readPod(reader, of: &placed.node)
         return placed

@@ -38,7 +38,9 @@ extension ConfigurationReader {
         let missing = actions.filter { !site.watches($0.value) }
         for action in missing {
             let path = Spanned(BuiltinPath.prefix + action.value, at: action.span)
-            let root = (try? self.sources.read(path.value).get()).flatMap { YAMLDocument.parse(path: path.value, bytes: $0).root }
+            let root = (try? self.sources.read(path.value).get()).flatMap {
+                YAMLDocument.parse(path: path.value, bytes: $0).root
+            }
             // An unknown name is reported with the other watched runbooks that cannot be read.
             if root == nil || root?["triggers"] != nil {
                 site.watchedRunbooks.append(path)
@@ -47,8 +49,13 @@ extension ConfigurationReader {
             }
         }
         // No trigger can supply the playbook, so the runbook would stop at every start.
-        for action in missing where action.value == "ansible" && !site.defaults.contains(where: { $0.runbook.value == "ansible" && $0.name.value == "playbook" }) {
-            self.sink.report(.lacking("a playbook", for: action, help: "add 'defaults: { ansible: { playbook: PATH } }'"))
+        for action in missing
+        where action.value == "ansible"
+            && !site.defaults.contains(where: { $0.runbook.value == "ansible" && $0.name.value == "playbook" })
+        {
+            self.sink.report(
+                .lacking("a playbook", for: action, help: "add 'defaults: { ansible: { playbook: PATH } }'")
+            )
         }
         // The built-in runbooks notify this channel.
         if !missing.isEmpty, site.channels.count == 1, var channel = site.channels.first, channel.name != "oncall" {

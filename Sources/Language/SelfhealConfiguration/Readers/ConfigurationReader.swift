@@ -16,7 +16,7 @@ struct ConfigurationReader {
     let directories: LocalDirectories
     /// The channels that are in the file but were removed from the tree.
     let channelsLeftOut: [IncompleteChannel]
-    let sources: ConfigurationSources
+    var sources = ConfigurationSources(environment: [:])
     let discoveryRequests = DiscoveryRequests()
     /// Whether the configuration has the section `vault`.
     var hasVault = false

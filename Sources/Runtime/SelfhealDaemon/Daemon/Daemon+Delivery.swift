@@ -75,7 +75,9 @@ extension Daemon {
 
     /// Resolves the problems of an earlier daemon that a successful start has ended.
     func resolveAtStart() async {
-        for problem in [DaemonProblem.listener, DaemonProblem.configuration, DaemonProblem.discovery, DaemonProblem.memory] {
+        for problem in [
+            DaemonProblem.listener, DaemonProblem.configuration, DaemonProblem.discovery, DaemonProblem.memory,
+        ] {
             await self.resolve(problem, "The daemon has restarted.")
         }
     }

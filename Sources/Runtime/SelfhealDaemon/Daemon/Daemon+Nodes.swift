@@ -22,7 +22,9 @@ extension Daemon {
         }
         let text = problems.joined(separator: "\n")
         self.log(.warning, "discovery", text)
-        await self.deliver(MonitorNotice(severity: .warning, runbook: nil, message: text, incident: DaemonProblem.discovery))
+        await self.deliver(
+            MonitorNotice(severity: .warning, runbook: nil, message: text, incident: DaemonProblem.discovery)
+        )
     }
 
     /// Freezes after a reload that removed many nodes, so that triggers do not act on half a cluster.

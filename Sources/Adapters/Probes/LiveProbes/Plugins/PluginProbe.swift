@@ -21,7 +21,11 @@ struct PluginProbe {
 
     func facts() async -> [String: Fact] {
         guard let words = CommandWords.split(self.call[required: "command"]) else {
-            return ["problem": .string("the command must start with an absolute path or a program's name, and close its quotes")]
+            return [
+                "problem": .string(
+                    "the command must start with an absolute path or a program's name, and close its quotes"
+                )
+            ]
         }
         let start = ContinuousClock.now
         do {
@@ -38,7 +42,8 @@ struct PluginProbe {
     private func run(_ words: [String]) async throws(Unusable) -> [String: Fact] {
         var secret: Secret<String>?
         do {
-            secret = try self.call["secret"].flatMap(SecretSource.init(reference:)).map { (source) throws(SecretReading.Problem) in
+            secret = try self.call["secret"].flatMap(SecretSource.init(reference:)).map {
+                (source) throws(SecretReading.Problem) in
                 try SecretReading.read(source)
             }
         } catch {
@@ -46,12 +51,16 @@ struct PluginProbe {
         }
         let request: JSON = [
             "version": Self.protocolVersion, "target": self.node.map(Self.json) ?? .null,
-            "input": self.call["input"].map { .string($0) } ?? .null, "secret": secret.map { .string($0.reveal()) } ?? .null,
+            "input": self.call["input"].map { .string($0) } ?? .null,
+            "secret": secret.map { .string($0.reveal()) } ?? .null,
             "timeout_ms": .int(self.timeout.count),
         ]
         let secrets = secret.map { [$0] } ?? []
         let output = try await self.execute(words, input: request.bytes + [UInt8(ascii: "\n")])
-        let masked = LiveProbeRunner.masking(secrets, in: ["stdout": .string(output.standardOutput), "stderr": .string(output.summary)])
+        let masked = LiveProbeRunner.masking(
+            secrets,
+            in: ["stdout": .string(output.standardOutput), "stderr": .string(output.summary)]
+        )
         guard output.status == 0 else {
             throw Unusable(reason: masked["stderr"]?.text ?? "")
         }
@@ -80,7 +89,8 @@ struct PluginProbe {
         // Performance data follows the bar.
         let message = Self.firstLine(of: String(output.standardOutput.prefix { $0 != "|" }))
         // An interpreter that crashes also exits with 1 or 2, but prints only to standard error.
-        guard ProbeDescriptor.nagiosStates.indices.contains(output.status), output.status == 0 || !message.isEmpty else {
+        guard ProbeDescriptor.nagiosStates.indices.contains(output.status), output.status == 0 || !message.isEmpty
+        else {
             throw Unusable(reason: message.isEmpty ? output.summary : "exited with status \(output.status): \(message)")
         }
         return ["state": .string(ProbeDescriptor.nagiosStates[output.status]), "message": .string(message)]
@@ -101,7 +111,8 @@ struct PluginProbe {
     private static func json(_ node: Node) -> JSON {
         [
             "name": .string(node.name.text), "host": .string(node.host), "id": node.id.map { .int(Int64($0)) } ?? .null,
-            "roles": .array(node.roles.map { .string($0) }), "datacenter": .string(node.datacenter), "rack": .string(node.rack),
+            "roles": .array(node.roles.map { .string($0) }), "datacenter": .string(node.datacenter),
+            "rack": .string(node.rack),
             "ports": .object(node.ports.sorted { $0.key < $1.key }.map { JSONMember($0.key, .int(Int64($0.value))) }),
             "labels": .object(node.labels.sorted { $0.key < $1.key }.map { JSONMember($0.key, .string($0.value)) }),
         ]

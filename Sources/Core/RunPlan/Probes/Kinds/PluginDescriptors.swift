@@ -11,7 +11,11 @@ extension ProbeDescriptor {
         arguments: [
             command,
             ProbeArgument("input", .text, "a text that the program reads as 'input'"),
-            ProbeArgument("secret", .secret, "a secret that the program reads as 'secret', as ${NAME} or ${file:/path}"),
+            ProbeArgument(
+                "secret",
+                .secret,
+                "a secret that the program reads as 'secret', as ${NAME} or ${file:/path}"
+            ),
         ],
         fields: [
             .answered,
@@ -23,7 +27,8 @@ extension ProbeDescriptor {
         headlineFields: ["healthy"],
         health: ProbeHealthRule("the program reports 'healthy'") { facts in
             guard case .bool(let isHealthy) = facts["healthy"] else {
-                facts["problem"] = facts["stdout"] == nil ? facts["problem"] : .string("the plug-in did not report 'healthy'")
+                facts["problem"] =
+                    facts["stdout"] == nil ? facts["problem"] : .string("the plug-in did not report 'healthy'")
                 return nil
             }
             facts["problem"] = isHealthy ? facts["problem"] : facts["message"]
@@ -67,6 +72,11 @@ extension ProbeDescriptor {
         self.arguments.contains(Self.command)
     }
 
-    private static let command = ProbeArgument("command", .commandLine, "the program and its arguments", isRequired: true)
+    private static let command = ProbeArgument(
+        "command",
+        .commandLine,
+        "the program and its arguments",
+        isRequired: true
+    )
     private static let message = ProbeField("message", .string, "The program's explanation.")
 }
