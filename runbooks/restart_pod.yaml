@@ -70,14 +70,19 @@ steps:
           && (ensemble + controllers + brokers).all(n, n.name != parameters.node || n.serving)
         next: not_needed
       - when: size(member) > 0
-        next: restart_member
+        next: check_member
       - when: size(controller) > 0
-        next: restart_controller
+        next: check_controller
       - otherwise: check_partitions
       - if_unknown: state_unknown
 
   # ── A voter is restarted only if the others have a quorum without it ──
-  # selfheal: allow RB0436 because there is no shell; the cluster's log collector must keep the pod's logs
+  - id: check_member
+    title: Record its state, which the restart erases
+    probe: { targets: member, zookeeper: { ask: [srvr] } }
+    timeout: 10s
+  - id: note_member
+    set: { problem: "steps.check_member.results[0].problem" }
   - id: restart_member
     run: { targets: member, service: zookeeper, do: restart }
     require: size(ensemble.filter(n, n.serving && n.name != parameters.node)) >= quorum(ensemble)
@@ -85,7 +90,12 @@ steps:
     verify: { zookeeper: { ask: [srvr] }, expect: result.serving, every: 2s }
     if_failed: hand_over
     next: settle
-  # selfheal: allow RB0436 because there is no shell; the cluster's log collector must keep the pod's logs
+  - id: check_controller
+    title: Record its state, which the restart erases
+    probe: { targets: controller, kafka: { ask: [quorum] } }
+    timeout: 10s
+  - id: note_controller
+    set: { problem: "steps.check_controller.results[0].problem" }
   - id: restart_controller
     run: { targets: controller, service: kafka_controller, do: restart }
     require: size(controllers.filter(n, n.serving && n.name != parameters.node)) >= quorum(controllers)
@@ -98,6 +108,8 @@ steps:
   - id: check_partitions
     probe: { targets: broker, kafka: { ask: [metadata, replication] } }
     timeout: 10s
+  - id: note_broker
+    set: { problem: "steps.check_partitions.results[0].problem" }
   - id: is_it_needed_by_partitions
     choose:
       - when: brokers.all(b, b.name != parameters.node || !b.serving)
@@ -129,7 +141,9 @@ steps:
     notify:
       channels: [oncall]
       severity: info
-      message: "The pod of ${{ parameters.node }} in ${{ cluster.name }} was restarted, and the node is serving."
+      message: >-
+        The pod of ${{ parameters.node }} in ${{ cluster.name }} was restarted, and the node is serving.
+        ${{ problem == '' ? '' : 'Before the restart: ' + problem }}
   - id: done
     finish: { outcome: succeeded }
 

@@ -51,7 +51,9 @@ struct Namespace: Sendable {
         )
     }
 
-    /// Sends a request as the administrator. It is much cheaper than `kubectl`, and so suits polling.
+    /// Sends a request as the administrator.
+    ///
+    /// It is much cheaper than `kubectl`, and so suits polling.
     @discardableResult
     func api(_ method: String, _ path: String, _ body: String = "") throws -> [String: Any] {
         let file = "\(self.server.directory)/\(UUID().uuidString)"

@@ -7,7 +7,9 @@ import TestSupport
 import Testing
 
 extension OnKubernetes {
-    /// Restarts and scales real StatefulSets. Scripted brokers answer for their pods.
+    /// Restarts and scales real StatefulSets.
+    ///
+    /// Scripted brokers answer for their pods.
     @Suite struct PodTests {
         private static func runbook(_ verb: String = "restart") -> String {
             """

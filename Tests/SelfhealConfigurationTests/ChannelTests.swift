@@ -156,7 +156,7 @@ import Testing
 
     @Test func `an unknown kind is one error`() {
         let loaded = Self.channel("kind: ❶pigeon❶, routing_key: x")
-        let kinds = ["smtp", "webhook", "slack", "file", "console", "pagerduty", "sms", "teams"]
+        let kinds = ["smtp", "webhook", "slack", "file", "console", "pagerduty", "sms", "teams", "plugin"]
         #expect(
             loaded.diagnostics == [.unknownWord("pigeon", for: "kind", at: loaded.source["❶"], known: kinds)]
         )

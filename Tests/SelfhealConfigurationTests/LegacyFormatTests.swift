@@ -55,8 +55,7 @@ private struct Example {
                 recovery: { max_attempts: 2, initial_delay_seconds: 5, actions: [restart_service] }
                 notifications: { smtp: { host: localhost, port: 1025, from_email: me@localhost, to_emails: [you@localhost] } }
                 logging: { level: DEBUG, file: logs/here.log }
-                """,
-            needs: ["watch.runbooks=[restart_service.yaml]"]
+                """
         ),
         Example(
             name: "installed template",
@@ -64,8 +63,7 @@ private struct Example {
                 monitoring: { interval_seconds: 30, timeout_seconds: 15, methods: [socket, jmx] }
                 recovery: { max_attempts: 3, initial_delay_seconds: 10, actions: [restart_service] }
                 logging: { level: INFO, max_size_mb: 100, backup_count: 10 }
-                """,
-            needs: ["watch.runbooks=[restart_service.yaml]"]
+                """
         ),
         Example(
             name: "inside a ConfigMap",
@@ -74,8 +72,7 @@ private struct Example {
                 recovery: { actions: [restart_pod, scale_statefulset] }
                 logging: { level: INFO }
                 system: { metrics: { enabled: true, port: 8080, format: prometheus } }
-                """,
-            needs: ["watch.runbooks=[restart_pod.yaml, scale_statefulset.yaml]"]
+                """
         ),
         Example(
             name: "smallest development",
@@ -211,9 +208,9 @@ private struct Example {
 
     /// For each example, whether it is used as it stands, and its diagnostics.
     private static let results: [String: (isUsed: Bool, codes: [UInt16])] = [
-        "local development": (false, [570, 584]),
-        "installed template": (false, [570, 584]),
-        "inside a ConfigMap": (false, [570, 584]),
+        "local development": (true, [570]),
+        "installed template": (true, [570]),
+        "inside a ConfigMap": (true, [570]),
         "smallest development": (false, [103]),
         "staging": (true, []),
         "production without its name": (false, [570, 584]),

@@ -29,7 +29,9 @@ package struct LocalProgram: Sendable {
 
     /// The most bytes of each stream.
     private static let outputLimit = 64 << 10
-    /// The variables that a plug-in inherits. Others may hold the configuration's secrets.
+    /// The variables that a plug-in inherits.
+    ///
+    /// Others may hold the configuration's secrets.
     private static let harmlessVariables = ["PATH", "HOME", "LANG", "TZ"]
 
     private let words: [String]

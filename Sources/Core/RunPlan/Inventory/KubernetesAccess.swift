@@ -3,7 +3,9 @@
 
 /// The address and credentials of the Kubernetes API.
 package struct KubernetesAccess: Hashable, Sendable, Codable {
-    /// The API's name inside every cluster. Requests and probes for it go to the configured server.
+    /// The API's name inside every cluster.
+    ///
+    /// Requests and probes for it go to the configured server.
     package static let serviceURL = "https://kubernetes.default.svc"
     private static let serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
 

@@ -8,7 +8,9 @@ import RunbookYAML
 
 /// Translates the `plugins` section of other tools into monitors, before references are expanded.
 struct PluginMonitors {
-    /// The node that gets the Prometheus monitors. Their queries cover the cluster, so no broker is down if one fails.
+    /// The node that gets the Prometheus monitors.
+    ///
+    /// Their queries cover the cluster, so no broker is down if one fails.
     private static let prometheusNode = "prometheus_monitoring"
 
     let sink: DiagnosticSink

@@ -64,7 +64,9 @@ extension ConfigurationReader {
         return host == "localhost" || host == "::1" || host == "[::1]" || host.hasPrefix("127.")
     }
 
-    /// Reads a node's `pod`. A node without SSH access is also a pod if its host is a pod's DNS name.
+    /// Reads a node's `pod`.
+    ///
+    /// A node without SSH access is also a pod if its host is a pod's DNS name.
     func readPod(_ reader: MappingReader, of node: inout Node) {
         if let text = reader.text("pod") {
             node.pod = PodName(text: text.value)

@@ -6,7 +6,9 @@ import RunPlan
 import RunVocabulary
 import SecretSources
 
-/// Runs a plug-in. Whatever goes wrong leaves the result unknown, because it says nothing about the node.
+/// Runs a plug-in.
+///
+/// Whatever goes wrong leaves the result unknown, because it says nothing about the node.
 struct PluginProbe {
     private struct Unusable: Error {
         let reason: String
