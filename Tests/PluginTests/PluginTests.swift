@@ -74,6 +74,23 @@ import Testing
         #expect(output.contains("web1 a;b <secret> 10 null") && !output.contains("opensesame"), "\(output)")
     }
 
+    @Test func `variables in a plug-in's arguments are used, but neither shown nor stored`() async throws {
+        let project = try Project([
+            "selfheal.yaml": """
+            \(Self.node)
+            monitoring: { monitors: [{ nagios: { command: "${DIRECTORY}/test ${A} = ${B}" } }] }
+            notifications: { channels: { own: { kind: plugin, command: [echo, --token, "${A}"] } } }
+            """,
+            "one.yaml": "{ runbook: one, steps: [{ id: end, finish: { outcome: succeeded } }] }",
+        ])
+        let environment = ["DIRECTORY": "/usr/bin", "A": "opensesame", "B": "opensesame"]
+        for words in [["probe", "monitors", "web1"], ["config", "show"], ["run", "one.yaml"]] {
+            let outcome = try await Selfheal.run(project.arguments(words), environment: environment)
+            #expect(outcome.status == 0 && !"\(outcome)".contains("opensesame"), "\(outcome)")
+        }
+        #expect(try runProgram("/bin/grep", ["-rq", "opensesame", project.directory]) == 1)
+    }
+
     @Test func `each node gets its own result in the daemon`() async throws {
         let project = try Project([
             "selfheal.yaml": """

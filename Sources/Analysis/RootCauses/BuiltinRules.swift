@@ -140,9 +140,15 @@ enum BuiltinRules {
             score: 48
             when: >-
               node.health == 'unknown' && tcp.state == 'open' && !monitor.answered
-              && !(tls.enabled && tls.problem.contains('certificate'))
+              && !(tls.enabled && tls.problem.contains('certificate')) && !node.problem.contains("the plug-in '")
             evidence: "Port ${{ tcp.port }} is open, but the monitor reported: ${{ node.problem }}."
             recommendation: Look for a deadlock or long garbage collection. Take a thread dump before you restart it.
+          plugin_failed:
+            title: A monitor's plug-in gives no result
+            score: 40
+            when: node.health == 'unknown' && node.problem.contains("the plug-in '")
+            evidence: "The monitor reported: ${{ node.problem }}."
+            recommendation: Run 'selfheal probe monitors ${{ node.name }}', and fix the plug-in. The node itself may be healthy.
           reports_unhealthy:
             title: The service runs but fails its health check
             score: 45

@@ -26,8 +26,7 @@ struct Capacity: ParsableCommand {
     @Option(help: "The expected number of runs per day.")
     var runsPerDay = 10.0
 
-    @Option(help: "The output format.")
-    var format = OutputFormat.text
+    @OptionGroup var output: JSONOption
 
     func validate() throws {
         guard (0...1_000_000).contains(self.runsPerDay) else {
@@ -70,7 +69,7 @@ struct Capacity: ParsableCommand {
                 )
             }
             Terminal.output(
-                "\nThese are averages while monitoring. Provide twice as much, and one core for starts, reloads and runs."
+                "\nThese are averages while monitoring. Provide twice as much, and one\ncore for starts, reloads and runs."
             )
             if !estimate.unmeasured.isEmpty {
                 Terminal.output(

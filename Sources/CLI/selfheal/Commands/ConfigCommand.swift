@@ -45,6 +45,13 @@ struct ConfigCheck: ParsableCommand {
             throw ExitCode.weFailed
         }
         let checked = RunbookFile.of(loaded, file)
+        let rules = LoadedRules(loaded.configuration?.diagnosis.rules ?? [])
+        for message in rules.messages {
+            Terminal.printMessage(message)
+        }
+        guard rules.skipped.isEmpty else {
+            throw ExitCode.negativeResult
+        }
         guard Check.report([checked], self.format, strict: self.strict) else {
             throw ExitCode.negativeResult
         }

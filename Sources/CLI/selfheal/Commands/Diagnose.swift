@@ -161,7 +161,7 @@ struct Diagnose: AsyncParsableCommand {
 }
 
 /// The built-in diagnosis rules with those of some files.
-private struct LoadedRules {
+struct LoadedRules {
     var rules = DiagnosisRules.builtIn
     /// The rendered errors and warnings.
     var messages: [String] = []

@@ -95,6 +95,10 @@ struct SecretExtraction {
         if list == "monitors" || list == "methods" || isRoleMonitor {
             // These are expressions, in which `token="a"` is not an assignment.
             if key == "healthy" || key == "query" { return finder.quotedSecretVariables }
+            // Nothing shows which of a plug-in's options takes a password.
+            if key == "command", ["plugin", "nagios"].contains(keys.dropLast().last) {
+                return finder.ranges(key: key, isSecret: isSecret, adding: finder.variablesInArguments)
+            }
             return ["url", "path", "command"].contains(key) ? finder.ranges(key: key, isSecret: isSecret) : []
         }
         if section == "endpoints", keys.dropFirst().first == "headers" {

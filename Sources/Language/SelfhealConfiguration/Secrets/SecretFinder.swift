@@ -84,14 +84,20 @@ struct SecretFinder {
         }
     }
 
+    /// The ranges that came from any variable, except those in the first word.
+    var variablesInArguments: [Range<Int>] {
+        let program = self.bytes.firstIndex(of: UInt8(ascii: " ")) ?? self.bytes.endIndex
+        return self.substitutions.map(\.range).filter { $0.lowerBound > program }
+    }
+
     /// All secret ranges of a value that has this key, in order and disjoint.
-    func ranges(key: String, isSecret: Bool) -> [Range<Int>] {
+    func ranges(key: String, isSecret: Bool, adding known: [Range<Int>] = []) -> [Range<Int>] {
         var literal = self.userInfos + self.assignments + self.webhookPaths
         let isNamed = Self.isSecret(name: key) || !self.substitutions.isEmpty && Self.isLikelySecret(name: key)
         if isSecret || isNamed, !["true", "false"].contains(self.text(self.bytes.indices)) {
             literal.append(self.withoutOrigin(self.withoutAuthScheme(self.bytes.indices)))
         }
-        var ranges = self.secretVariables + literal.flatMap(self.outsideExpressions)
+        var ranges = known + self.secretVariables + literal.flatMap(self.outsideExpressions)
         // `${file:…}` is meant for secrets, unless it gives a host or the key says otherwise. A value from Vault is
         // secret under any key.
         let hasPlainKey = key != "url" && key != "path" && Self.plainWords.contains(Self.words(of: key).last ?? "")

@@ -31,7 +31,7 @@ enum SecretKeyNames {
             let key = key.lowercased()
             return self.words.contains { key.contains($0) } || key == "headers" || key == "pass"
                 || key.hasSuffix("_pass") || key.hasSuffix("_key") && !self.openKeys.contains(key)
-        } || path.first == "notifications" && (path.last == "url" || path.contains("body"))
+        } || path.first == "notifications" && (path.last == "url" || path.contains("body") || path.contains("command"))
     }
 
     /// Returns the file for use in messages, with every character of a secret masked.

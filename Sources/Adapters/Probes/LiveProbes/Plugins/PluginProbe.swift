@@ -25,7 +25,7 @@ struct PluginProbe {
         guard let words = CommandWords.split(self.call[required: "command"]) else {
             return [
                 "problem": .string(
-                    "the command must start with an absolute path or a program's name, and close its quotes"
+                    "the command has a relative path or an unclosed quote"
                 )
             ]
         }
