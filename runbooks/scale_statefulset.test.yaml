@@ -47,6 +47,10 @@ cases:
             from: 1s
             body: '{"spec": {"replicas": 4, "ordinals": {"start": 1}}}'
         expect: { reason: is not only a broker }
+      - row: the StatefulSet runs something else
+        parameters: { statefulset: zk, replicas: 5 }
+        answers: [{ http: /apis/apps/v1/namespaces/kafka/statefulsets/zk, body: '{"spec": {"replicas": 3}}' }]
+        expect: { reason: does not run this cluster's brokers }
       - row: the name would change the request's path
         parameters: { statefulset: ../pods/kafka-0 }
       - row: no broker would remain

@@ -40,13 +40,16 @@ steps:
     request:
       url: https://kubernetes.default.svc/apis/apps/v1/namespaces/${{ parameters.namespace }}/statefulsets/${{ parameters.statefulset }}
     timeout: 10s
-    if_failed: hand_over
+    if_failed: unreadable
   - id: count
     set:
       current: int(steps.read.result.json.spec.replicas)
       first: int(steps.read.result.json.spec.?ordinals.start.orValue(0))
   - id: which_direction
     choose:
+      - when: >-
+          !brokers.exists(b, b.labels.?kubernetes_pod.orValue('') == parameters.namespace + '/' + parameters.statefulset + '-' + string(first))
+        next: not_this_cluster
       - when: parameters.replicas == current
         next: not_needed
       - when: parameters.replicas > current
@@ -124,9 +127,19 @@ steps:
     notify:
       channels: [oncall]
       severity: warning
-      message: "${{ parameters.statefulset }} was not scaled: the response is not a StatefulSet, or is longer than 64 KiB."
+      message: >-
+        ${{ parameters.statefulset }} was not scaled, because it could not be read. Check its name, and that the account may
+        'get' statefulsets ('rbac.allowScaling' in the Helm chart). ${{ run.reason }}
   - id: stop_for_response
     finish: { outcome: escalated, message: the StatefulSet could not be read }
+
+  - id: not_this_cluster
+    notify:
+      channels: [oncall]
+      severity: warning
+      message: "${{ parameters.statefulset }} was not scaled: its first pod is not a broker of ${{ cluster.name }}."
+  - id: stop_for_other_statefulset
+    finish: { outcome: escalated, message: the StatefulSet does not run this cluster's brokers }
 
   - id: not_brokers
     notify:

@@ -108,6 +108,7 @@ extension Project {
     }
 
     @Test(arguments: [
+        ("{ host: a }, { discover: { file_sd: missing.json } }", "no nodes are known from the file"),
         ("{ discover: {} }", "name the source"),
         ("{ discover: { file_sd: a, consul: { service: b } } }", "file_sd"),
         ("{ discover: { file_sd: a }, host: b }", "'host'"),

@@ -28,7 +28,8 @@ struct Kubeconfig {
         let document = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration)
         guard document.isUsable, let root = document.root else {
             // The parser's message could quote a credential.
-            let line = document.diagnostics.first.map { " at line \($0.span.start.line)" } ?? ""
+            let line =
+                document.diagnostics.first { !$0.span.isWholeFile }.map { " at line \($0.span.start.line)" } ?? ""
             throw KubernetesError("the kubeconfig '\(path)' is not valid YAML\(line)")
         }
         self.root = root

@@ -131,7 +131,7 @@ struct DiscoveryQuery {
             throw Failure(message: error.message)
         }
         if let error = document.diagnostics.first(where: { $0.severity == .error }) {
-            throw Failure(message: "line \(error.span.start.line): \(error.message)")
+            throw Failure(message: (error.span.isWholeFile ? "" : "line \(error.span.start.line): ") + error.message)
         }
         guard let groups = document.root?.sequence, groups.allSatisfy({ $0["targets"]?.sequence != nil }) else {
             throw Failure(message: "it must be a list of mappings, each with a list 'targets'")

@@ -33,14 +33,14 @@ package final class NodeDiscovery: Sendable {
         }
     }
 
-    /// Returns the nodes by source, and first asks the sources that this process has not asked yet.
+    /// Returns the nodes by source, and first asks the sources that have no answer, or that this process has not asked yet.
     ///
     /// With `prefersRemembered`, a source that the daemon has an answer from is not asked.
     package func nodes(of discovery: Discovery, prefersRemembered: Bool) -> [String: [DiscoveredNode]] {
         let due = self.state.withLock { state in
             state.answers = state.answers ?? Self.read(discovery.path)
             return discovery.sources.filter {
-                state.asked[$0.name] == nil && !(prefersRemembered && state.answers?[$0.name] != nil)
+                state.answers?[$0.name] == nil || state.asked[$0.name] == nil && !prefersRemembered
             }
         }
         if !due.isEmpty {

@@ -45,7 +45,7 @@ struct Capacity: ParsableCommand {
         ]
         let short = rows.filter { row in row.available.map { $0 < row.needed * Self.headroom } ?? false }.map(\.key)
         let rate = workload.probeRates.values.reduce(0, +)
-        switch self.format {
+        switch self.output.isJSON ? OutputFormat.json : .text {
         case .json:
             let inputs: JSON = [
                 "nodes": .int(Int64(workload.nodes)), "probes_per_second": .double(rate),

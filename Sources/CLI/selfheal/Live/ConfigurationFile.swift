@@ -187,6 +187,7 @@ struct ConfigurationOption: ParsableArguments {
                 ExternalSources.adopt(configuration)
             }
             sources.discovered = Self.discovery.nodes(of: discovery, prefersRemembered: !needsCurrentNodes)
+            sources.requiresDiscovered = needsCurrentNodes
             for problem in Self.discovery.problems(of: discovery) {
                 Terminal.printMessage("warning: \(problem)")
             }

@@ -32,6 +32,12 @@ extension ConfigurationReader {
         let nodes = source.flatMap { self.sources.discovered[$0.name] } ?? []
         if nodes.isEmpty {
             template.finish()
+            if let source, self.sources.requiresDiscovered {
+                let help = "correct the source or the access to it; to run without these nodes, remove the entry"
+                var diagnostic = Diagnostic.noNodes(at: pair.key.span, help: help)
+                diagnostic.message = "no nodes are known from \(source.name)"
+                self.sink.report(diagnostic)
+            }
         }
         let shared = pairs.filter { !["discover", "labels"].contains($0.key.text) }
         return nodes.map { node in

@@ -34,6 +34,8 @@ package struct ConfigurationSources: Sendable {
     package var read: Reader
     /// The nodes that each source of discovery has reported, by ``DiscoverySource/name``.
     package var discovered: [String: [DiscoveredNode]] = [:]
+    /// Whether a source without nodes is an error, because runbooks would conclude that the cluster has no such nodes.
+    package var requiresDiscovered = false
     /// Reads a value from Vault or Consul; without it, every such value is missing.
     package var readExternal: ExternalReader?
 
