@@ -16,12 +16,12 @@ import Testing
             """
             cluster: { kafka_brokers: [{ host: a }, { host: b, monitors: [socket, { kafka: {}, interval: 2s }] }] }
             monitoring: { interval: 4s }
-            retention: { runs: 7 }
+            retention: { runs: 17 }
             """
         )
         #expect(status == 0 && "\(values["probes_per_second"] ?? "")".hasPrefix("1"), "\(values)")
         #expect(
-            values["stored_runs"] as? Int == 7 && values["unmeasured_probes"] as? [String] == ["kafka"],
+            values["stored_runs"] as? Int == 17 && values["unmeasured_probes"] as? [String] == ["kafka"],
             "\(values)"
         )
     }

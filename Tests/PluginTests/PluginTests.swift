@@ -94,14 +94,14 @@ import Testing
     @Test func `each node gets its own result in the daemon`() async throws {
         let project = try Project([
             "selfheal.yaml": """
-            cluster: { nodes: [{ name: "0", host: a.invalid }, { name: "2", host: b.invalid }] }
-            monitoring: { interval: 5s, monitors: [{ nagios: { command: /usr/lib/nagios/plugins/check_dummy $HOSTNAME$ $HOSTADDRESS$ } }] }
+            cluster: { nodes: [{ name: a, host: a.invalid }, { name: b, host: b.invalid }] }
+            monitoring: { interval: 5s, monitors: [{ nagios: { command: /usr/lib/nagios/plugins/check_dummy 2 $HOSTNAME$@$HOSTADDRESS$ } }] }
             """
         ])
         let daemon = try Running(project.arguments(["serve", "--format", "json"]))
         defer { daemon.signal(SIGKILL) }
-        try await daemon.writes("CRITICAL: b.invalid")
-        try await daemon.writes("0 is up")
+        try await daemon.writes("b is down: CRITICAL: b@b.invalid")
+        try await daemon.writes("a is down: CRITICAL: a@a.invalid")
     }
 
     @Test func `declared results are checked, simulated and verified`() async throws {
@@ -117,7 +117,7 @@ import Testing
             given: { cluster: { brokers: 1 }, start: { at: 1s } }
             cases:
               - { case: few, outputs: { count: { used: 5 } }, expect: { notices: [] } }
-              - { case: many, outputs: { count: { used: 2000000 } }, expect: { notices: [{ channels: [oncall] }] } }
+              - { case: many, outputs: { count: { used: 2000000 } }, expect: { notices: [{ to: oncall }] } }
             """,
         ])
         #expect(try await "\(project.run("check", "typo.yaml"))".contains("usde"))

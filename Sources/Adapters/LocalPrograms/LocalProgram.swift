@@ -29,6 +29,8 @@ package struct LocalProgram: Sendable {
 
     /// The most bytes of each stream.
     private static let outputLimit = 64 << 10
+    /// `F_SETPIPE_SZ`, which Glibc does not export.
+    private static let setPipeSize: Int32 = 1_031
     /// The variables that a plug-in inherits.
     ///
     /// Others may hold the configuration's secrets.
@@ -78,18 +80,38 @@ package struct LocalProgram: Sendable {
         return try (result ?? .failure(timeout)).get()
     }
 
+    /// Returns the reading end of a pipe that already holds all of the input.
+    ///
+    /// Writing later would raise SIGPIPE if the program exits without reading.
+    private static func pipe(holding input: [UInt8]) throws -> FileDescriptor {
+        let (reading, writing) = try FileDescriptor.pipe(options: .closeOnExec)
+        defer { try? writing.close() }
+        // Input that does not fit is an error, and must not block.
+        _ = fcntl(writing.rawValue, F_SETFL, O_NONBLOCK)
+        _ = fcntl(writing.rawValue, Self.setPipeSize, Int32(clamping: input.count))
+        do {
+            try writing.writeAll(input)
+        } catch {
+            try? reading.close()
+            throw error
+        }
+        return reading
+    }
+
     private func execute(_ input: [UInt8], in processes: ProcessGroup) async -> Result<Output, Failure> {
         var options = PlatformOptions()
         options.createSession = true
         options.teardownSequence = [.send(signal: .kill, toProcessGroup: true, allowedDurationToNextStep: .seconds(1))]
         let program = self.words.first ?? ""
         do {
+            let pipe = try Self.pipe(holding: input)
+            defer { try? pipe.close() }
             let result = try await Subprocess.run(
                 program.utf8.contains(UInt8(ascii: "/")) ? .path(.init(program)) : .name(program),
                 arguments: Arguments(Array(self.words.dropFirst())),
                 environment: self.environment,
                 platformOptions: options,
-                input: .array(input),
+                input: .fileDescriptor(pipe, closeAfterSpawningProcess: false),
                 output: .bytes(limit: Self.outputLimit),
                 error: .bytes(limit: Self.outputLimit)
             ) { execution in
