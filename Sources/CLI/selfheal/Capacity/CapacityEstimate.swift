@@ -13,14 +13,18 @@ struct CapacityEstimate {
         var logBytes: Int?
     }
 
-    private static let idleCores = 0.001
+    private static let idleCores = 0.002
+    /// The cost of waking up for probes, which stops growing once each wake-up serves several of them.
+    private static let wakeUps = (cores: 0.013, halfAtRate: 12.0)
     /// The CPU seconds of one probe, including a plug-in's own process.
-    private static let probeSeconds = ["socket": 0.000_2, "http": 0.000_3, "nagios": 0.002]
-    private static let baseMegabytes = 40.0
-    private static let nodeMegabytes = 0.01
-    private static let emptyStoreMegabytes = 0.1
-    private static let storedNodeMegabytes = 0.000_3
-    private static let runMegabytes = 0.05
+    private static let probeSeconds = ["socket": 0.000_113, "http": 0.000_22, "nagios": 0.003_5]
+    /// This includes the pages of the program that the kernel keeps mapped, which vary by 20 MB.
+    private static let baseMegabytes = 50.0
+    private static let nodeMegabytes = 0.005
+    private static let emptyStoreMegabytes = 0.13
+    private static let storedNodeMegabytes = 0.000_26
+    /// A run of 20 commands without output.
+    private static let runMegabytes = 0.029
 
     let cores: Double
     let memoryMegabytes: Double
@@ -30,7 +34,9 @@ struct CapacityEstimate {
 
     init(_ workload: Workload) {
         let nodes = Double(workload.nodes)
-        self.cores = workload.probeRates.reduce(Self.idleCores) { sum, probes in
+        let rate = workload.probeRates.values.reduce(0, +)
+        let waking = Self.wakeUps.cores * rate / (rate + Self.wakeUps.halfAtRate)
+        self.cores = workload.probeRates.reduce(Self.idleCores + waking) { sum, probes in
             let similar = ["plugin", "ssh"].contains(probes.key) ? "nagios" : "http"
             return sum + probes.value * (Self.probeSeconds[probes.key] ?? Self.probeSeconds[similar] ?? 0)
         }
