@@ -3,7 +3,7 @@
 
 /// The resources that one daemon needs, from the costs that `scripts/bench-capacity` measures.
 struct CapacityEstimate {
-    /// What the daemon is asked to do.
+    /// The nodes, probes and stored data of a daemon.
     struct Workload {
         var nodes = 0
         /// The probes per second, by kind.
