@@ -159,6 +159,13 @@ import Testing
         #expect(try host.start(command, wrapper).answer == .doubt(.restarted(recordedStatus: 3)))
         try FileManager.default.removeItem(atPath: host.file(host.receipt(command.id, "status")))
         #expect(try host.ask(command.id, wrapper).answer == .doubt(.restarted(recordedStatus: nil)))
+        // Only the claim is flushed, so a power loss can leave `pid` empty or missing.
+        let pid = host.file(host.receipt(command.id, "pid"))
+        let stop = wrapper.stop(command.id, begunAgo: .zero, grace: .zero)
+        try Data().write(to: URL(fileURLWithPath: pid))
+        #expect(try host.send(stop, wrapper).answer == .doubt(.restarted(recordedStatus: nil)))
+        try FileManager.default.removeItem(atPath: pid)
+        #expect(try host.send(stop, wrapper).answer == .doubt(.restarted(recordedStatus: nil)))
         #expect(host.lines("ledger") == ["rebooted"])
     }
 

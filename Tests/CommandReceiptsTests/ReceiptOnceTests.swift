@@ -172,7 +172,7 @@ import Testing
         let locks = [
             [(#"if [ ! -e "$h_e" ]; then"#, "if :; then"), (#"mkdir -m 700 "$h_e" ||"#, #"mkdir -p "$h_e" ||"#)],
             [("set -C\n", ":\n")],
-            [(#"ln "$h_e/own.$$""#, #"ln -f "$h_e/own.$$""#)],
+            [(#"[ ! -s "$h_e/pid" ] &&"#, ""), (#">>"$h_e/pid""#, #">"$h_e/pid""#)],
         ]
         for (removed, lock) in locks.enumerated() {
             faults += lock

@@ -193,6 +193,28 @@ import Testing
         #expect(try #require(size as? Int) < 100_000)
     }
 
+    @Test(arguments: HostShell.installed)
+    func `the output of a process that a quick command left behind is truncated`(shell: HostShell) throws {
+        let host = try TargetHost(shell)
+        let wrapper = try host.opened()
+        let (go, cut) = (try host.fifo("go"), try host.fifo("cut"))
+        var command = try host.command("leftover", [])
+        command.words = ReceiptCommand.script(
+            """
+            {
+                read x <'\(go)'
+                head -c 1000000 /dev/zero
+                while [ -s "$1" ]; do sleep 0.1; done
+                echo cut >'\(cut)'
+            } &
+            """,
+            arguments: [ShellWord(host.file(host.receipt(command.id, "out")))]
+        )
+        #expect(try host.start(command, wrapper).answer == ReceiptOnceTests.fine)
+        try go.release()
+        #expect(try cut.line() == "cut")
+    }
+
     @Test func `a wrapper whose signals are blocked still answers`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()

@@ -94,7 +94,11 @@ import Testing
             for _ in 0..<16 {
                 group.addTask {
                     do throws(StoreError) {
-                        for _ in 0..<1_000_000 { _ = try await store.setting("none") }
+                        for _ in 0..<1_000_000 {
+                            _ = try await store.setting("none")
+                            // A read does not suspend, so the readers would keep `close` from running.
+                            await Task.yield()
+                        }
                         return nil
                     } catch {
                         return error.code

@@ -56,7 +56,7 @@ struct ShellProgram {
 
     /// Defines the command-specific parts of the program: its words, environment and input.
     mutating func define(_ command: ReceiptCommand) {
-        self.defineCommand(command.words, redirecting: " </dev/null >/dev/null")
+        self.defineCommand(command.words, redirecting: " </dev/null")
         self.defineEnvironment(command.environment, run: Self.run, alsoExporting: Self.supervisorExport)
         self.defineInput(command.standardInput)
     }

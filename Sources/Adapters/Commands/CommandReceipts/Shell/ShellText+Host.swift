@@ -45,7 +45,9 @@ extension ShellText {
             h_line=
             { while read -r h_part; do h_line="$h_line $h_part"; done <"/proc/$1/stat"; } 2>/dev/null
             case $h_line in *") "*) ;; *) return 1 ;; esac
-            set -- ${h_line##*") "}
+            # Removing the longest prefix at once takes quadratic time in dash.
+            while case $h_line in *") "*) ;; *) false ;; esac; do h_line=${h_line#*") "}; done
+            set -- $h_line
             h_mode=$1 h_parent=$2 h_group=$3 h_session=$4
             shift 19
             h_birth=$1
@@ -81,7 +83,7 @@ extension ShellText {
                 h_answer refused host 'no /proc with boot_id, uptime and stat; receipts need Linux'
                 return 1
             }
-            h_arrived=$h_now
+            h_arrived=$h_now h_ownbirth=$h_birth
             command -v setsid >/dev/null || {
                 h_answer refused host 'setsid is not installed'
                 return 1

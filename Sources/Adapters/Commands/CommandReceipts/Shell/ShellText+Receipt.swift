@@ -6,16 +6,17 @@
 //     claim       v1 claimed TERM BOOT UPTIME PID BIRTH .        the process that claimed it
 //     pid         v1 SUPERVISOR BIRTH LEADER BIRTH WATCHER .     written just before the command starts,
 //                 v1 sealed WHY BOOT UPTIME 0 .                  or by a process that prevents the start
-//     own.N       the same line, before process N tried to name it `pid`; own.0 if the file was preallocated
+//     own.N       the same line, before the local supervisor's process N linked it to `pid`; own.0 if preallocated
 //     out, err    the command's output; `.head` and `.tail` are added once it has been truncated
 //     room        empty; it was filled once to check for free space
 //     stop        v1 timeout|stopped UPTIME GRACE .              a stop was requested
 //     stuck       the session survived KILL
 //     .swept/RUN  next to the receipts: the run has ended, and some of its receipts were removed
-//     status      v1 CODE exited|timeout|stopped UPTIME .        created by rename
+//     status      v1 CODE exited|timeout|stopped UPTIME .        the command has ended
+//     status.new  space that is reserved for `status`, in case the disk fills up
 //
-// The directory decides which process may start the command, and `pid` decides whether it starts. A process can prevent
-// the start by taking that name first, which makes "never" a guarantee instead of an observation.
+// The directory decides which process may start the command, and the first line of `pid` decides whether it starts. A
+// process can prevent the start by writing that line, which makes "never" a guarantee instead of an observation.
 //
 // The final full stop distinguishes a complete line from a torn one. A busy disk can stall a process between creating a
 // file and writing to it, and the connection may be cut in that interval.
@@ -31,9 +32,10 @@ extension ShellText {
             set +C
             return $h_took
         }
-        # Creates `pid` atomically with its content, because it decides the state of the command.
+        # Succeeds if $1 becomes the first line of `pid`. Appending is atomic, so racing processes agree on that line.
         h_own() {
-            printf '%s .\n' "$1" >"$h_e/own.$$" && ln "$h_e/own.$$" "$h_e/pid"
+            [ ! -s "$h_e/pid" ] && printf '%s .\n' "$1" >>"$h_e/pid" &&
+                read -r h_first <"$h_e/pid" && [ "$h_first" = "$1 ." ]
         }
         # The input is no longer needed, and may contain secrets.
         h_seal() { h_own "v1 sealed $1 $h_boot $h_now 0" && rm -f "$h_e/in"; }
@@ -52,7 +54,7 @@ extension ShellText {
             h_why= h_claimed= h_code= h_begun= h_living= h_dot=
             [ -d "$h_e" ] || { h_state=never; return; }
             h_state=torn
-            if [ -e "$h_e/pid" ]; then
+            if [ -s "$h_e/pid" ]; then
                 read -r h_v h_boss h_bossbirth h_lead h_leadbirth h_watcher h_dot <"$h_e/pid"
                 [ "$h_dot" = . ] || return 0
                 [ "$h_boss" = sealed ] && {
@@ -69,7 +71,7 @@ extension ShellText {
                 h_alive "$h_lead" "$h_leadbirth" && h_living=1
             elif h_alive "$h_cpid" "$h_cbirth"; then
                 h_living=1
-            elif [ -e "$h_e/pid" ]; then
+            elif [ -s "$h_e/pid" ]; then
                 # It appeared between the two checks.
                 h_look
                 return

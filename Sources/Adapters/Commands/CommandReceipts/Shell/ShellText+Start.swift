@@ -57,8 +57,7 @@ extension ShellText {
                 h_answer refused unwritable "$h_err"
                 return 1
             }
-            h_stat "$$"
-            h_take claim "v1 claimed $h_term $h_boot $h_arrived $$ $h_birth"
+            h_take claim "v1 claimed $h_term $h_boot $h_arrived $$ $h_ownbirth"
             h_cpid= h_dot=
             read -r h_v h_kind h_cterm h_cboot h_claimed h_cpid h_cbirth h_dot <"$h_e/claim"
             [ "$h_dot" = . ] && [ "$h_cpid" != "$$" ] && return 1
@@ -92,7 +91,7 @@ extension ShellText {
             }
             h_watched
             # The state cannot be "never" or "running" here: the command started and its supervisor has exited.
-            [ -e "$h_e/pid" ] || h_seal launch
+            h_seal launch
             h_settle
             case $h_state in
             sealed) h_answer refused sealed "$h_why" ;;
@@ -101,40 +100,50 @@ extension ShellText {
             esac
         }
         # Runs the supervisor in the foreground, because a shell's background jobs ignore INT and QUIT.
-        # Meanwhile a separate process sends the output, until it gets TERM.
         h_watched() {
-            if [ "$h_keep" -gt 0 ]; then
+            {
+                h_environment
+                h_command exec setsid sh -c 'eval "$SELFHEAL_SUPERVISE"' "selfheal-$h_effect" \
+                    "$h_e" "$h_keep" "$h_end" "$h_grace"
+            } | h_relay
+        }
+        # Sends the output. The input has one line if the command outlasts the watcher's first sleep, and ends when the
+        # supervisor exits. A quick command therefore needs no polling.
+        h_relay() {
+            [ "$h_keep" -gt 0 ] || return 0
+            h_streamer=
+            if read -r h_rest; then
                 trap '' TERM
                 h_stream &
                 h_streamer=$!
                 trap - TERM
+                read -r h_rest
             fi
-            h_environment
-            h_command setsid sh -c 'eval "$SELFHEAL_SUPERVISE"' "selfheal-$h_effect" \
-                "$h_e" "$h_keep" "$h_end" "$h_grace"
-            [ "$h_keep" -gt 0 ] || return
-            if [ -e "$h_e/status" ]; then
-                kill -s TERM "$h_streamer"
-                wait "$h_streamer"
-                h_wipe
-            else
-                kill -s KILL "$h_streamer"
-                wait "$h_streamer"
+            if [ ! -s "$h_e/status" ]; then
+                [ "$h_streamer" ] && kill -s KILL "$h_streamer" && wait "$h_streamer"
                 h_say 'restart out'
                 h_say 'restart err'
                 h_settle
                 h_outputs
+                return
             fi
+            if [ "$h_streamer" ]; then
+                kill -s TERM "$h_streamer"
+                wait "$h_streamer"
+            else
+                h_finish out
+                h_finish err
+            fi
+            h_wipe
         }
+        # Polls the output until it gets TERM.
         h_stream() {
             h_over= h_looks=0 h_tick=0.1
             trap 'h_over=1' TERM
-            until [ "$h_over" ] || [ -e "$h_e/status" ] || [ ! -e "/proc/$$" ]; do
+            until h_emit out; h_emit err; [ "$h_over" ] || [ -s "$h_e/status" ] || [ ! -e "/proc/$$" ]; do
                 sleep "$h_tick" >/dev/null &
                 wait "$!" || [ "$h_over" ] || h_tick=1 h_looks=20
                 h_slower
-                h_emit out
-                h_emit err
             done
             h_finish out
             h_finish err
@@ -146,7 +155,7 @@ extension ShellText {
     /// records its end.
     ///
     /// The arguments are the receipt directory, the bytes kept per stream, the deadline on the host's clock, the grace
-    /// period and the command.
+    /// period and the command. Standard output is the pipe to `h_relay`, which no process may hold after the supervisor.
     static let supervise = ShellText(
         #"""
         unset SELFHEAL_SUPERVISE
@@ -158,7 +167,9 @@ extension ShellText {
         h_watch &
         h_watcher=$!
         trap - USR1
-        setsid sh -c 'eval "$SELFHEAL_RUN"' selfheal "$h_e" "$h_watcher" "$@" 3>>"$h_e/out" 4>>"$h_e/err"
+        h_clock
+        h_launched=$h_now
+        setsid sh -c 'eval "$SELFHEAL_RUN"' selfheal "$h_e" "$h_watcher" "$@" >/dev/null 3>>"$h_e/out" 4>>"$h_e/err"
         h_code=$?
         h_boss=
         [ -e "$h_e/pid" ] && read -r h_v h_boss h_bossbirth h_lead h_leadbirth h_rest <"$h_e/pid"
@@ -174,9 +185,16 @@ extension ShellText {
             # Use KILL, because the parent may have left TERM blocked. The last sleep exits on its own.
             kill -s KILL "$h_watcher"
         fi
-        { h_trim_leftovers & } 5>>"$h_e/out" 6>>"$h_e/err"
         h_clock
-        printf '%-63s\n' "v1 $h_code $h_how $h_now ." 1<>"$h_e/status.new" && mv -f "$h_e/status.new" "$h_e/status"
+        { h_left_nothing || { h_trim_leftovers & }; } 5>>"$h_e/out" 6>>"$h_e/err"
+        # Renaming needs another program, so the reserved space is used only on a full disk.
+        h_line="v1 $h_code $h_how $h_now ."
+        printf '%s\n' "$h_line" >"$h_e/status"
+        if [ -s "$h_e/status" ]; then
+            printf '' >"$h_e/status.new"
+        else
+            printf '%-63s\n' "$h_line" 1<>"$h_e/status.new" && mv -f "$h_e/status.new" "$h_e/status"
+        fi
         """#
     )
 
@@ -184,7 +202,8 @@ extension ShellText {
     static let watch = ShellText(
         #"""
         h_watch() {
-            h_cap=$((h_keep * 8 + 65536))
+            h_cap=$((h_keep * 8 + 65536)) h_pause=10
+            trap '' PIPE
             while :; do
                 # A signal makes `read` fail, so the wake-up signal is handled only during the sleep.
                 trap '' USR1
@@ -193,15 +212,17 @@ extension ShellText {
                 [ "$h_left" -gt 0 ] || [ -e "$h_e/stop" ] || h_take stop "v1 timeout $h_now $h_grace"
                 trap ':' USR1
                 [ -e "$h_e/stop" ] && break
+                [ "$h_left" -lt "$h_pause" ] || h_left=$h_pause
                 case $h_left in
                 ?) sleep "0.0$h_left" & ;;
                 ??) sleep "0.$h_left" & ;;
                 *) sleep 1 & ;;
-                esac
+                esac >/dev/null
                 wait "$!"
                 h_slept=$?
                 trap '' USR1
-                [ "$h_slept" = 0 ] || [ "$h_slept" -gt 128 ] || sleep 1
+                [ "$h_slept" = 0 ] || [ "$h_slept" -gt 128 ] || sleep 1 >/dev/null
+                h_lasting
                 h_trim out
                 h_trim err
                 # The timeout still applies if the supervisor has died.
@@ -209,9 +230,10 @@ extension ShellText {
                     h_alive "$h_lead" "$h_leadbirth"; } || exit
             done
             trap '' USR1
+            h_lasting
             # The command has not started, so prevent it.
             read -r h_boot </proc/sys/kernel/random/boot_id
-            [ -e "$h_e/pid" ] || ! h_seal budget || exit
+            h_seal budget && exit 0
             h_tries=0 h_dot=
             until read -r h_v h_boss h_bossbirth h_lead h_leadbirth h_rest h_dot <"$h_e/pid"; [ "$h_dot" = . ]; do
                 [ "$h_tries" -lt 20 ] || exit
@@ -225,6 +247,12 @@ extension ShellText {
             # The supervisor is waiting for an unkillable process, so do not wait for the supervisor.
             h_alive "$h_lead" "$h_leadbirth" && kill -s KILL "$$"
             exit 0
+        }
+        # Asks h_relay, once, to poll the output, and leaves the pipe to the supervisor.
+        h_lasting() {
+            h_pause=100
+            echo
+            exec >/dev/null
         }
         # The process that requested the stop may still be writing the reason.
         h_read_stop() {
@@ -251,7 +279,20 @@ extension ShellText {
     /// It has the files on descriptors 5 and 6, so it can still cut them after they were removed.
     static let leftovers = ShellText(
         #"""
+        # Reading all of /proc costs more than the rest of a receipt. After a short command, only the process ids that
+        # the kernel has given out since its start can be leftovers.
+        h_left_nothing() {
+            read -r h_rest h_rest h_rest h_rest h_newest </proc/loadavg || return 1
+            [ $((h_now - h_launched)) -le 100 ] && [ "$h_newest" -ge "$h_lead" ] &&
+                [ $((h_newest - h_lead)) -le 1000 ] || return 1
+            while [ "$h_newest" -gt "$h_lead" ]; do
+                [ -e "/proc/$h_newest" ] && h_writes "/proc/$h_newest" && return 1
+                h_newest=$((h_newest - 1))
+            done
+            return 0
+        }
         h_trim_leftovers() {
+            exec >/dev/null
             h_cap=$((h_keep * 8 + 65536)) h_writer=/none
             while h_writes "$h_writer" || h_find_writer; do
                 sleep 2 </dev/null 5>&- 6>&-

@@ -58,7 +58,9 @@ extension ShellText {
             [ -e "$h_e" ] || ! h_gone || return
             [ -e "$h_e" ] || h_err=$(mkdir -m 700 "$h_e" 2>&1)
             # A stop can still prevent a command that has not started.
-            [ -e "$h_e/pid" ] || h_seal stopped
+            # After a reboot, `pid` may be missing because it was never flushed.
+            h_look
+            [ "$h_state" = rebooted ] || h_seal stopped
             h_settle
             [ "$h_state" = running ] && {
                 h_clock
