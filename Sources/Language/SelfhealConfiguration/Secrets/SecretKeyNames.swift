@@ -15,7 +15,7 @@ enum SecretKeyNames {
     private static let openKeys: Set<String> = ["host_key", "public_key"]
 
     static func hides(_ text: String, at path: [String]) -> Bool {
-        if text.contains("://"),
+        if text.hasBytes(of: "://"),
             text.contains("@")
                 || (self.words + ["key", "auth", "sig"]).contains(where: { text.lowercased().contains("\($0)=") })
         {
@@ -29,7 +29,7 @@ enum SecretKeyNames {
         }
         return path.contains { key in
             let key = key.lowercased()
-            return self.words.contains { key.contains($0) } || key == "headers" || key == "pass"
+            return self.words.contains { key.hasBytes(of: $0) } || key == "headers" || key == "pass"
                 || key.hasSuffix("_pass") || key.hasSuffix("_key") && !self.openKeys.contains(key)
         } || path.first == "notifications" && (path.last == "url" || path.contains("body") || path.contains("command"))
     }
@@ -111,6 +111,12 @@ enum SecretKeyNames {
 }
 
 extension String {
+    /// Like `contains`, which builds a search table on every call and is too slow for each value of a large inventory.
+    fileprivate func hasBytes(of word: String) -> Bool {
+        let first = word.utf8.first
+        return self.utf8.indices.contains { self.utf8[$0] == first && self.utf8[$0...].starts(with: word.utf8) }
+    }
+
     /// Whether its secret comes from a reference.
     ///
     /// An unclosed `${` is part of a literal password.

@@ -181,7 +181,7 @@ extension Store {
                 throw ReplayError("run \(run) has plan format \(binding.plan.format); use a newer version of Selfheal")
             }
             if let inventory = row.inventory {
-                binding.inventory = try JSONDecoding.decode(from: JSON(parsing: inventory.body))
+                binding.inventory = try StoredInventory.decode(inventory.body)
             }
             return binding
         } catch let error as JSONError {
