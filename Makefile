@@ -19,24 +19,27 @@
 # make bench-web       measures the console and the API with 1,000 nodes and 100,000 runs, and a heal beside 200 event streams
 # make bench-ha        measures the takeover after the leader's death, and probing with 1, 2 and 3 instances
 # make bench-capacity  compares `selfheal capacity` with daemons that monitor 100, 1,000 and 10,000 nodes
+# make bench-scale     measures CPU time and memory with 10,000 nodes, 1,000 watched runbooks and 100,000 stored runs
 # make bench-fleet     measures commands over SSH on 20, 200 and 1,000 hosts against other clients; PEERS=DIR has their programs
 # make bench-prover    measures `selfheal verify` against spin and C, the proofs of the shipped runbooks, and the simulator's speed
 # make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
 #                      shell, and crashes a simulated engine at every relevant point of every runbook; resumes where it was stopped.
-#                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons
+#                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons.
+#                      SELFHEAL=FILE injects the faults into that binary instead of the debug build
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover torture fuzz hostile generate format clean
 
-SWIFT ?= swift
+export SWIFT ?= swift
 CASE ?= quorum
 SECONDS ?= 600
 PREFIX ?= /usr/local
 RELEASE = .build-release/release/selfheal
 BINARY = $(RELEASE)
+TORTURED = $(or $(SELFHEAL),.build/debug/selfheal)
 
 demo: packages-demo
-	$(SWIFT) build --product selfheal
+	QUICK=1 scripts/build --product selfheal
 ifeq ($(CASE),failover)
 	scripts/packages failover
 	scripts/failover-lab demo
@@ -48,16 +51,16 @@ else
 endif
 
 test-failover: packages-test
-	$(SWIFT) build --product selfheal
+	scripts/build --product selfheal
 	scripts/failover-lab all
 	scripts/failover-lab --consul all
 
 test-diagnosis: packages-test
-	$(SWIFT) build --product selfheal
+	scripts/build --product selfheal
 	scripts/diagnosis-lab --oom
 
 incidents: packages-demo
-	$(SWIFT) build --product selfheal
+	scripts/build --product selfheal
 	.build/debug/selfheal incidents
 
 test: packages-test
@@ -66,7 +69,7 @@ test: packages-test
 	scripts/test-deploy
 
 test-kafka: packages-demo
-	$(SWIFT) build --product selfheal
+	scripts/build --product selfheal
 	KAFKA_HOME='$(KAFKA_HOME)' MODES='$(MODES)' CASES='$(CASES)' scripts/test-kafka
 
 check: packages-build
@@ -74,7 +77,7 @@ check: packages-build
 	scripts/test
 
 build: packages-build
-	$(SWIFT) build
+	scripts/build
 
 release: packages-build
 	$(SWIFT) build --configuration release --product selfheal --static-swift-stdlib --scratch-path .build-release
@@ -112,6 +115,9 @@ bench-ha: packages-test release
 bench-capacity: packages-test release
 	scripts/bench-capacity $(RELEASE)
 
+bench-scale: packages-test release
+	scripts/bench-scale $(RELEASE)
+
 bench-fleet: packages-test
 	for product in EngineBenchmark FleetFloor; do \
 		$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product $$product || exit; \
@@ -125,14 +131,14 @@ bench-prover: packages-test
 	scripts/bench-prover
 
 torture: packages-test
-	$(SWIFT) build --build-tests
+	scripts/build --build-tests
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CommandReceiptsTests\.ParameterTests'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^RunVerifierTests\.'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CronCalendarTests\.'
 	SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 $(SWIFT) test --skip-build --disable-xctest --filter '^EngineSimulationTests\.'
-	scripts/torture 200 --hosts 20 --records both --folder .build/torture
+	scripts/torture 200 --hosts 20 --records both --folder .build/torture --binary '$(abspath $(TORTURED))'
 	scripts/ha-lab story all
-	scripts/ha-lab histories 300 --folder .build/torture-ha
+	scripts/ha-lab histories 300 --jobs 3 --folder .build/torture-ha
 
 fuzz: packages-build
 	scripts/fuzz $(SECONDS)
