@@ -66,6 +66,22 @@ import Testing
         #expect(host.lines("ledger") == ["dropped"])
     }
 
+    @Test(arguments: HostShell.installed)
+    func `the output of a command with secrets is kept until a connection has taken it`(shell: HostShell) throws {
+        let host = try TargetHost(shell)
+        let wrapper = try host.opened()
+        let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
+        var command = try Self.ledger(host, "secret", then: "echo 1 >'\(ready)'; read x <'\(go)'")
+        command.holdsSecrets = true
+        let front = try host.spawn(wrapper.start(command))
+        _ = try ready.line()
+        try front.disconnect { try go.release() }
+        let report = try host.send(wrapper.ask(command.id, begunAgo: .zero, sealing: true, forgetting: true), wrapper)
+        #expect(report.answer == Self.fine)
+        #expect(report.standardOutput.head == Array("printed\n".utf8))
+        #expect(!FileManager.default.fileExists(atPath: host.file(host.receipt(command.id, "out"))))
+    }
+
     @Test func `attaching resumes the output at its offset, and returns on timeout`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()

@@ -300,6 +300,13 @@ final class WrapperProcess {
         return parser.finish(exitStatus: status)
     }
 
+    /// Closes the channel as a lost connection does, runs `meanwhile`, and waits for the process to exit.
+    func disconnect(meanwhile: () throws -> Void) throws {
+        try self.output.close()
+        try meanwhile()
+        _ = self.reap()
+    }
+
     /// Kills the connection abruptly.
     func kill() {
         Glibc.kill(self.process, SIGKILL)

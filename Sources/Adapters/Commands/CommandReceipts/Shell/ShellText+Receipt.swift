@@ -177,8 +177,9 @@ extension ShellText {
             h_looks=$((h_looks + 1))
             [ "$h_looks" = 20 ] && h_tick=0.5
         }
+        # Writing a frame fails if the connection is gone. The output is then kept for the next query.
         h_wipe() {
-            [ -z "$h_wiping" ] || rm -f "$h_e/out" "$h_e/out.head" "$h_e/out.tail" "$h_e/err" "$h_e/err.head" "$h_e/err.tail"
+            [ "$h_wiping" ] && h_say out && rm -f "$h_e/out" "$h_e/err" "$h_e"/out.* "$h_e"/err.*
         }
         # Sends output until the command ends or the wait times out.
         h_follow() {

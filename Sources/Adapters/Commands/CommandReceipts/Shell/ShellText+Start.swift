@@ -222,9 +222,9 @@ extension ShellText {
                 h_slept=$?
                 trap '' USR1
                 [ "$h_slept" = 0 ] || [ "$h_slept" -gt 128 ] || sleep 1 >/dev/null
+                # Truncating can lose what is written meanwhile, so the first second is spared.
+                [ "$h_pause" = 10 ] || { h_trim out; h_trim err; }
                 h_lasting
-                h_trim out
-                h_trim err
                 # The timeout still applies if the supervisor has died.
                 h_stat "$$" || { read -r h_v h_boss h_bossbirth h_lead h_leadbirth h_rest <"$h_e/pid" &&
                     h_alive "$h_lead" "$h_leadbirth"; } || exit
