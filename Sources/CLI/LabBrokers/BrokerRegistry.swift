@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Foundation
+internal import Synchronization
 
 /// The shared directory in which stand-in servers keep what real ones keep in ZooKeeper or in the metadata log.
 ///
@@ -35,6 +36,9 @@ package struct BrokerRegistry: Sendable {
     /// The commands of `fcntl` for locks that belong to an open file rather than a process.
     private static let getLock: Int32 = 36
     private static let setLock: Int32 = 37
+    /// Keeps a broker from replacing a newer view of another broker in this process. Between processes the next tick
+    /// corrects that; a file lock would block all brokers whenever its holder is stopped by a signal.
+    private static let publishing = Mutex(())
 
     package let directory: String
     /// The ids of all brokers, sorted.
@@ -138,9 +142,11 @@ package struct BrokerRegistry: Sendable {
         return view
     }
 
-    func publish(_ view: View) {
-        if let data = try? JSONEncoder().encode(view) {
-            self.replace("view", with: data)
+    func publishCurrentView(sessionTimeout: Duration) {
+        Self.publishing.withLock { _ in
+            if let data = try? JSONEncoder().encode(self.currentView(sessionTimeout: sessionTimeout)) {
+                self.replace("view", with: data)
+            }
         }
     }
 

@@ -120,7 +120,7 @@ package final class LabBroker: Sendable {
     }
 
     private func publish() {
-        self.setting.hall.publish(self.setting.hall.currentView(sessionTimeout: self.setting.timing.session))
+        self.setting.hall.publishCurrentView(sessionTimeout: self.setting.timing.session)
     }
 
     /// Does the broker's background work once, and returns whether it still runs.
