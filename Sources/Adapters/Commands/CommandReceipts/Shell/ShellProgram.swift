@@ -6,7 +6,7 @@
 /// The whole program is one brace group. A shell runs nothing of a group until its closing brace arrives, so input
 /// truncated by a lost connection starts nothing.
 ///
-/// The constant parts are built once, because a program has about 14 kB and a large fleet receives a thousand at once.
+/// The constant parts are built once, because a program has about 17 kB and a large fleet receives a thousand at once.
 struct ShellProgram {
     /// `$(…)` reads in blocks, whereas a shell reads its program from a pipe one byte at a time.
     private static let launcher = #"sh -c 'eval "$(cat)"' selfheal"#
