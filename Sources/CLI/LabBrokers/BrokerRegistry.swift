@@ -36,8 +36,9 @@ package struct BrokerRegistry: Sendable {
     /// The commands of `fcntl` for locks that belong to an open file rather than a process.
     private static let getLock: Int32 = 36
     private static let setLock: Int32 = 37
-    /// Keeps a broker from replacing a newer view of another broker in this process. Between processes the next tick
-    /// corrects that; a file lock would block all brokers whenever its holder is stopped by a signal.
+    /// Keeps a broker from replacing a newer view of another broker in this process.
+    ///
+    /// Between processes, the next tick corrects that. A file lock would block all brokers if its holder were paused.
     private static let publishing = Mutex(())
 
     package let directory: String
