@@ -63,8 +63,9 @@ incidents: packages-demo
 	scripts/build --product selfheal
 	.build/debug/selfheal incidents
 
+# The linters run beside the build, which leaves a core idle at times.
 test: packages-test
-	scripts/check
+	nice scripts/check & linters=$$!; scripts/build --build-tests; built=$$?; wait $$linters && exit $$built
 	SELFHEAL_INTEGRATION=1 scripts/test
 	scripts/test-deploy
 
@@ -135,6 +136,7 @@ torture: packages-test
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CommandReceiptsTests\.ParameterTests'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^RunVerifierTests\.'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CronCalendarTests\.'
+	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^SchemaTests\.MutationTests'
 	SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 $(SWIFT) test --skip-build --disable-xctest --filter '^EngineSimulationTests\.'
 	scripts/torture 200 --hosts 20 --records both --folder .build/torture --binary '$(abspath $(TORTURED))'
 	scripts/ha-lab story all

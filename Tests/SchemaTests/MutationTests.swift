@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Foundation
 import RunVocabulary
 import RunbookCompiler
 import RunbookLanguage
@@ -13,7 +14,7 @@ import Testing
 // shipped runbooks and one with every verb, each time removing, renaming or retyping one pseudo-randomly chosen key.
 // They may disagree only on rules that a schema cannot express.
 @Suite struct MutationTests {
-    static let rounds = 150
+    static let rounds = ProcessInfo.processInfo.environment["SELFHEAL_TORTURE"] == nil ? 40 : 150
 
     /// The diagnostics that a schema cannot express: strings with their own grammar, and cross-field rules.
     static let beyondSchemas: Set<UInt16> = [

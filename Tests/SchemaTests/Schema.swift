@@ -12,7 +12,19 @@ struct Schema {
         let keyword: String
     }
 
+    /// Compiling a pattern costs much more than matching it.
+    private final class Patterns {
+        private var compiled: [String: Regex<AnyRegexOutput>] = [:]
+
+        func regex(_ pattern: String) throws -> Regex<AnyRegexOutput> {
+            let regex = try self.compiled[pattern] ?? Regex(pattern)
+            self.compiled[pattern] = regex
+            return regex
+        }
+    }
+
     let root: JSON
+    private let patterns = Patterns()
 
     init(_ name: String) throws {
         let url = Repository.root.appending(path: "schemas/\(name).schema.json")
@@ -78,7 +90,7 @@ struct Schema {
         case "minLength":
             return problem(unless: value.stringValue.map { $0.count >= argument.intValue ?? 0 } ?? true)
         case "pattern":
-            let regex = try Regex(argument.stringValue ?? "")
+            let regex = try self.patterns.regex(argument.stringValue ?? "")
             return problem(unless: value.stringValue.map { $0.contains(regex) } ?? true)
         case "minItems": return problem(unless: value.arrayValue.map { $0.count >= argument.intValue ?? 0 } ?? true)
         case "maxItems": return problem(unless: value.arrayValue.map { $0.count <= argument.intValue ?? 0 } ?? true)
