@@ -111,6 +111,21 @@ import Testing
         #expect(place.count == 1)
     }
 
+    @Test(arguments: [(15, true), (2 * 86_400, false)])
+    func `a missing receipt is proof unless the next engine's clock is far behind`(
+        secondsBehind: Int64,
+        isProof: Bool
+    ) async throws {
+        let place = try HostFixture()
+        _ = try await place.engine().run(place.act("run.other.here.1.0"), on: nil) { _ in }
+        let requestedAt = Instant(milliseconds: SystemWallClock().now.milliseconds + secondsBehind * 1_000)
+        switch try await place.engine(term: 2).inquire(place.act(requestedAt: requestedAt), on: nil).ending {
+        case .notSent: #expect(isProof)
+        case .inDoubt: #expect(!isProof)
+        case let ending: Issue.record("\(ending)")
+        }
+    }
+
     @Test func `an inquiry on a host that never ran a command reports not sent`() async throws {
         let place = try HostFixture()
         let report = try await place.engine().inquire(place.act(), on: nil)

@@ -393,10 +393,12 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
     }
 
-    /// Returns an upper bound on the action's age, or `nil` if the clock has since been set back.
+    /// Returns the action's age, or `nil` if the clock has since been set back by a day or more.
+    ///
+    /// A smaller difference counts as no age, because a new leader's clock may be behind the old leader's.
     private func age(of act: Action) -> Duration? {
-        let now = self.now()
-        return now < act.requestedAt ? nil : now.elapsed(since: act.requestedAt).duration
+        let age = Duration.milliseconds(self.now().milliseconds - act.requestedAt.milliseconds)
+        return age > .seconds(-86_400) ? max(age, .zero) : nil
     }
 
     // MARK: Transport
