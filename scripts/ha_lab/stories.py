@@ -186,6 +186,11 @@ def standby(lab: Lab, settings: Settings) -> None:
         wait_until("healing resumes", partial(is_healing, lab, remote))
         wait_for_success(lab, begin_heal(lab, f"after-{incident.name}", through=remote))
         print(f"{remote.name} has taken over; the interrupted run has {incident.outcome}, and a new one has succeeded")
+        first.start()
+        second.start()
+        lab.wait_until_whole()
+        remote.cli("cluster", "step-down")
+        print(f"the primary site is back, and {wait_for_successor(lab, remote).name} leads after a step-down")
 
 
 def is_healing(lab: Lab, instance: Instance) -> bool:
