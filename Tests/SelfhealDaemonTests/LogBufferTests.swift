@@ -56,15 +56,16 @@ import Testing
 
     @Test func `logging does not block on a stalled reader, and dropped entries are counted`() {
         let written = Written()
-        let gate = DispatchSemaphore(value: 0)
+        let (stalled, gate) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
         var limits = LogBuffer.Limits()
         limits.backlog = 10
         let book = LogBuffer(limits: limits) { entries in
+            stalled.signal()
             gate.wait()
             written.add(entries)
         }
         book.add(Self.entry(0))
-        // The first entry is being written or is still queued, and at most ten of the others fit.
+        stalled.wait()
         for number in 1...100 {
             book.add(Self.entry(number))
         }
@@ -72,12 +73,8 @@ import Testing
             gate.signal()
         }
         book.flush(within: .seconds(60))
-        let numbers = written.all.compactMap { Int($0) }
-        let note = written.all.first {
-            $0.hasSuffix("lines dropped here, because the log's reader is too slow")
-        }
-        #expect(numbers == Array(0..<numbers.count))
-        #expect(note?.hasPrefix("\(101 - numbers.count) ") == true)
+        let note = "90 lines dropped here, because the log's reader is too slow"
+        #expect(written.all == (0...10).map { "\($0)" } + [note])
     }
 
     @Test func `recent entries can be queried, and new ones are streamed to followers`() async throws {

@@ -95,9 +95,8 @@ import Testing
                 group.addTask {
                     do throws(StoreError) {
                         for _ in 0..<1_000_000 {
-                            _ = try await store.setting("none")
-                            // A read does not suspend, so the readers would keep `close` from running.
-                            await Task.yield()
+                            // The store caches settings, but not this query.
+                            _ = try await store.runs(.latest(1))
                         }
                         return nil
                     } catch {
