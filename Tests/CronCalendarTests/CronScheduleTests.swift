@@ -159,7 +159,7 @@ import Testing
         var dice = DeterministicGenerator(state: UInt64(name.utf8.reduce(0) { $0 + Int($1) }))
         var found = 0
         // Schedules that fire very often take nearly all of the time.
-        let (rounds, mostTimes) =
+        let (rounds, maxFireTimes) =
             ProcessInfo.processInfo.environment["SELFHEAL_TORTURE"] == nil ? (12, 300) : (40, Int.max)
         for round in 0..<rounds {
             let around = Date(timeIntervalSince1970: Double.random(in: 1_300_000_000...2_500_000_000, using: &dice))
@@ -184,7 +184,7 @@ import Testing
                     || fields[3].values.contains(shown.month) && (isEither ? isDay || isWeekday : isDay && isWeekday)
             }
             let wanted = all.filter { $0 > begin && $0 <= begin + 2 * 86_400 }
-            guard wanted.count <= mostTimes else {
+            guard wanted.count <= maxFireTimes else {
                 continue
             }
             found += wanted.count

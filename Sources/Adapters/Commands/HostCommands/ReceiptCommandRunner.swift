@@ -395,10 +395,11 @@ package final class ReceiptCommandRunner: CommandRunner {
 
     /// Returns the action's age, or `nil` if the clock has since been set back by a day or more.
     ///
-    /// A smaller difference counts as no age, because a new leader's clock may be behind the old leader's.
+    /// A smaller difference gives an age of zero, because a new leader's clock may be behind the old leader's.
     private func age(of act: Action) -> Duration? {
-        let age = Duration.milliseconds(self.now().milliseconds - act.requestedAt.milliseconds)
-        return age > .seconds(-86_400) ? max(age, .zero) : nil
+        let now = self.now()
+        let isSetBack = act.requestedAt.elapsed(since: now).duration >= .seconds(86_400)
+        return isSetBack ? nil : now.elapsed(since: act.requestedAt).duration
     }
 
     // MARK: Transport
