@@ -23,7 +23,7 @@
 # make bench-fleet     measures commands over SSH on 20, 200 and 1,000 hosts against other clients; PEERS=DIR has their programs
 # make bench-prover    measures `selfheal verify` against spin and C, the proofs of the shipped runbooks, and the simulator's speed
 # make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
-#                      shell, and crashes a simulated engine at every relevant point of every runbook; resumes where it was stopped.
+#                      shell, and crashes a simulated engine at every relevant point of 14 runbooks; resumes where it was stopped.
 #                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons.
 #                      SELFHEAL=FILE injects the faults into that binary instead of the debug build
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
