@@ -4,10 +4,12 @@
 import Foundation
 import HostCommands
 import RunCore
+import RunPlan
 import RunPorts
 import RunVocabulary
 import SSHClient
 import SystemIO
+import TestSupport
 import Testing
 
 /// Tests local commands, which a supervisor process that outlives the engine starts without a shell.
@@ -169,6 +171,23 @@ import Testing
         let engine = try await self.ready(machine, term: 1)
         try FileManager.default.removeItem(atPath: "\(machine.directory)/effects")
         #expect(await engine.run(machine.act(["true"]), on: nil) { _ in }.ending == .exited(status: 0))
+    }
+
+    @Test(arguments: [RepeatPolicy.guarded, .never])
+    func `a child that starts during the stop is gone before the stop is confirmed`(policy: RepeatPolicy) async throws {
+        let machine = try Machine()
+        let engine = try machine.engine()
+        let ready = "\(machine.directory)/ready"
+        var act = machine.act(["sh", "-c", RelayCommand.script(reportingTo: ready)])
+        act.repeating = policy
+        let report = Task { [act] in await engine.run(act, on: nil) { _ in } }
+        var leader: Int32? { (try? String(contentsOfFile: ready, encoding: .utf8)).flatMap { Int32($0.dropLast()) } }
+        try await machine.wait { leader != nil }
+        let session = try #require(leader)
+        try #require(getsid(session) == session)
+        await engine.stop(act.effect)
+        #expect(await report.value.ending == .stopped)
+        #expect(try RelayCommand.killSurvivors(ofSession: session).isEmpty)
     }
 
     @Test func `a killed supervisor leaves its command in doubt, and is replaced for the next`()

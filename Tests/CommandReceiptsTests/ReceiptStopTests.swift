@@ -3,6 +3,7 @@
 
 import CommandReceipts
 import Foundation
+import TestSupport
 import Testing
 
 /// Tests stopping a command and confirming that it has stopped.
@@ -79,6 +80,20 @@ import Testing
         let report = try host.send(wrapper.stop(command.id, begunAgo: .zero, grace: .milliseconds(300)), wrapper)
         #expect(report.answer == .done(ReceiptEnding(status: 143, cause: .stopped)))
         #expect(!processes.contains(where: Self.lives))
+        #expect(front.report(wrapper).answer == report.answer)
+    }
+
+    @Test(arguments: HostShell.installed)
+    func `a child that starts during the stop is gone before the stop is confirmed`(shell: HostShell) throws {
+        let host = try TargetHost(shell)
+        let wrapper = try host.opened()
+        let ready = try host.fifo("ready-relay")
+        let command = try host.command("relay", ReceiptCommand.script(RelayCommand.script(reportingTo: "\(ready)")))
+        let front = try host.spawn(wrapper.start(command))
+        let session = try #require(Int32(try ready.line()))
+        let report = try host.send(wrapper.stop(command.id, begunAgo: .zero, grace: .seconds(2)), wrapper)
+        #expect(try RelayCommand.killSurvivors(ofSession: session).isEmpty)
+        #expect(report.answer == .done(ReceiptEnding(status: 0, cause: .stopped)))
         #expect(front.report(wrapper).answer == report.answer)
     }
 

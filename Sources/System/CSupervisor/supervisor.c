@@ -59,6 +59,8 @@ struct command {
     long long until;
     /// The number of processes that the last check found in the session.
     int members;
+    /// Whether the process group is paused until the next check.
+    int is_paused;
     /// The outcome, or the expected outcome during termination.
     enum supervisor_outcome word;
     int has_exited;
@@ -416,7 +418,13 @@ static void advance_termination(long long now) {
         // A process of another user may be hidden in /proc and cannot be signalled, but EPERM shows that it exists.
         int is_group_alive = kill(-command->leader, 0) == 0;
         int is_hidden = !is_group_alive && errno == EPERM;
-        if (command->members == 0 && !is_hidden && (is_scanned || !is_group_alive)) {
+        // A scan misses a child whose parent starts it and exits meanwhile. A paused process group can do neither.
+        int was_paused = command->is_paused;
+        command->is_paused = command->members == 0 && is_group_alive && !was_paused;
+        if (was_paused) kill(-command->leader, SIGCONT);
+        if (command->is_paused) {
+            kill(-command->leader, SIGSTOP);
+        } else if (command->members == 0 && !is_hidden && (is_scanned || !is_group_alive)) {
             // The session leader may not have been reaped yet.
             if (command->has_exited) command->stage = stage_ended;
         } else if (command->stage == stage_term_sent) {

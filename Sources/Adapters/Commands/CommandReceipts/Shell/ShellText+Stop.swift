@@ -13,6 +13,14 @@ extension ShellText {
             h_left=
             # A session's id is not reused while it has processes, so a different start time means that ours is empty.
             h_stat "$1" && [ "$h_birth" != "$2" ] && return
+            h_scan "$1"
+            # A scan misses a child whose parent starts it and exits meanwhile. A paused process group can do neither.
+            # With `--`, BusyBox sends the signal but reports a failure.
+            [ -z "$h_left" ] && kill -STOP "-$1" || return 0
+            h_scan "$1"
+            kill -CONT "-$1"
+        }
+        h_scan() {
             for h_p in /proc/[0-9]*; do
                 h_p=${h_p#/proc/}
                 h_stat "$h_p" || continue
@@ -39,6 +47,7 @@ extension ShellText {
             done
             h_until=$((h_now + 500))
             while [ "$h_left" ] && [ "$h_now" -lt "$h_until" ]; do
+                kill -s KILL -- "-$1"
                 kill -s KILL $h_left
                 h_nap
                 h_members "$1" "$2"

@@ -217,6 +217,16 @@ private final class LocalShell: Sendable {
 private enum LocalProcesses {
     /// Returns the session's processes, excluding zombies.
     static func members(of session: pid_t) -> [pid_t] {
+        let found = self.scan(for: session)
+        // A scan misses a child whose parent starts it and exits meanwhile. A paused process group can do neither.
+        guard found.isEmpty, kill(-session, SIGSTOP) == 0 else {
+            return found
+        }
+        defer { kill(-session, SIGCONT) }
+        return self.scan(for: session)
+    }
+
+    private static func scan(for session: pid_t) -> [pid_t] {
         guard let names = ThisMachine.names(in: "/proc") else {
             // If `/proc` is unreadable, do not claim that the session is empty.
             return [session]
