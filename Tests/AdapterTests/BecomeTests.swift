@@ -114,10 +114,10 @@ struct BecomeTests {
         let engine = try self.engine()
         let inventory = try self.inventory()
         async let running = engine.run(act, on: act.node(in: inventory)) { _ in }
-        try await self.host.wait { self.host.processes(of: self.host.service, like: "4321") >= 2 }
+        try await self.host.wait { self.host.processes(of: self.host.service, like: "4321").count >= 2 }
         await engine.stop(act.effect)
         #expect(await running.ending == .stopped)
-        #expect(self.host.processes(of: self.host.service, like: "4321") == 0)
+        #expect(self.host.processes(of: self.host.service, like: "4321") == [])
     }
 
     @Test func `a command's own exit status 1 is not mistaken for a sudo refusal`() async throws {
@@ -154,7 +154,8 @@ struct BecomeTests {
             case .notSent where number % 4 >= 2: break
             case let other: Issue.record("stop \(number): \(other)")
             }
-            #expect(self.host.processes(of: self.host.service, like: "4322") == 0)
+            let left = self.host.processes(of: self.host.service, like: "4322")
+            #expect(left.isEmpty, "stop \(number) left \(left)")
         }
     }
 

@@ -77,16 +77,19 @@ final class SudoHost: @unchecked Sendable {
 
     func text(_ name: String) throws -> String { try String(contentsOfFile: self.file(name), encoding: .utf8) }
 
-    /// Returns the number of a user's processes whose arguments contain the word.
-    func processes(of user: String, like word: String) -> Int {
-        guard let account = getpwnam(user) else { return 0 }
+    /// Returns the command lines of a user's processes that contain the word.
+    ///
+    /// It omits the supervisor and its helpers, which have the command in their arguments and may exit just after it.
+    func processes(of user: String, like word: String) -> [String] {
+        guard let owner = getpwnam(user)?.pointee.pw_uid else { return [] }
         let entries = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
-        return entries.count { name in
+        return entries.compactMap { name in
             var status = stat()
-            guard pid_t(name) != nil, stat("/proc/\(name)", &status) == 0, status.st_uid == account.pointee.pw_uid,
-                let line = FileManager.default.contents(atPath: "/proc/\(name)/cmdline")
-            else { return false }
-            return String(decoding: line, as: UTF8.self).contains(word)
+            guard pid_t(name) != nil, stat("/proc/\(name)", &status) == 0, status.st_uid == owner,
+                let bytes = FileManager.default.contents(atPath: "/proc/\(name)/cmdline")
+            else { return nil }
+            let line = String(decoding: bytes, as: UTF8.self).replacing("\0", with: " ")
+            return line.contains(word) && !line.contains("$SELFHEAL_SUPERVISE") ? line : nil
         }
     }
 
