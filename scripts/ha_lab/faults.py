@@ -65,12 +65,12 @@ def pause(fault: Fault) -> None:
 
 
 def late_request(fault: Fault) -> None:
-    """Delays a request of the leader on its host, and pauses the leader until its successor has run a command there."""
+    """Delays a command of the leader on its host, and pauses the leader until its successor has run one there."""
     lab = fault.lab
     host = fault.dice.choice(lab.hosts)
     with _delay_lock:
         leader, term = lab.leader(), lab.elections()[-1][0]
-        fault.begin(f"delay a request of leader {leader.name} on {host.machine.name}")
+        fault.begin(f"delay a command of leader {leader.name} on {host.machine.name}")
         with host.delaying(leader.machine) as waiting:
             poll(waiting.read_text, 2 * lab.settings.lease_seconds)
             leader.send_signal(signal.SIGSTOP)

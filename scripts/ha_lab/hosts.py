@@ -65,7 +65,7 @@ class Host:
 
     @contextmanager
     def delaying(self, sender: Machine) -> Iterator[Path]:
-        """Delays the sender's requests. The file that it yields has a line for each one that waits."""
+        """Delays the sender's commands. The file that it yields has a line for each one that waits."""
         hold = self.machine.directory / f"hold.{sender.address}"
         hold.touch()
         try:
