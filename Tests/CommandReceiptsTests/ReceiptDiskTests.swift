@@ -67,6 +67,43 @@ import Testing
         #expect(later == ReceiptOnceTests.fine)
     }
 
+    @Test(.enabled(if: Volume.isPossible, "needs root, to mount"), arguments: HostShell.installed, [false, true])
+    func `on a full disk a query or a stop still prevents a late start`(shell: HostShell, stops: Bool) throws {
+        let host = try TargetHost(shell)
+        let volume = try Volume(host)
+        let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
+        #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
+        let late = try ReceiptOnceTests.ledger(host, "late")
+        try volume.fill()
+        let request =
+            stops
+            ? wrapper.stop(late.id, begunAgo: .zero, grace: .seconds(1))
+            : wrapper.ask(late.id, begunAgo: .zero, sealing: true)
+        #expect(try host.send(request, wrapper).answer == .never(sealed: true))
+        #expect(try host.ask(late.id, wrapper).answer == .never(sealed: true))
+
+        try volume.makeRoom()
+        #expect(try host.start(late, wrapper).answer == .refused(.sealed(because: "disk-full")))
+        #expect(host.lines("ledger").isEmpty)
+    }
+
+    @Test(.enabled(if: Volume.isPossible, "needs root, to mount"))
+    func `a disk that fills up between the claim and the start refuses the command without doubt`() throws {
+        let host = try TargetHost()
+        let volume = try Volume(host)
+        let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
+        #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
+        // Flushing is the last step of a claim.
+        let sync = host.file("tools/sync")
+        try "#!/bin/sh\ncat /dev/zero >'\(volume.path)/ballast'\nexit 0\n"
+            .write(toFile: sync, atomically: true, encoding: .utf8)
+        try #require(chmod(sync, 0o700) == 0)
+        let command = try ReceiptOnceTests.ledger(host, "squeezed")
+        #expect(try host.start(command, wrapper).answer == .refused(.sealed(because: "disk-full")))
+        #expect(try host.ask(command.id, wrapper).answer == .never(sealed: true))
+        #expect(host.lines("ledger").isEmpty)
+    }
+
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"))
     func `on a read-only disk nothing starts`() throws {
         let host = try TargetHost()

@@ -59,7 +59,7 @@ package enum ReceiptRefusal: Hashable, Sendable {
     /// The effect was sealed and must not start.
     ///
     /// The cause is `asked`, `stopped`, `budget`, `term`, `launch` (the supervisor could not be started), `swept` (its
-    /// run ended long ago), `lost` or `unclaimed` (the claiming process exited before the command began).
+    /// run ended long ago), `disk-full`, `lost` or `unclaimed` (the claiming process exited before the command began).
     case sealed(because: String)
     /// The receipt store is not the expected one.
     ///

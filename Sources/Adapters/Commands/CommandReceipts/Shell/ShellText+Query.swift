@@ -23,11 +23,14 @@ extension ShellText {
             if [ "$h_state" = never ]; then
                 h_gone && return
                 [ "$h_sealing" ] && {
-                    h_err=$(mkdir -m 700 "$h_e" 2>&1) || [ -d "$h_e" ] || {
+                    if h_err=$(mkdir -m 700 "$h_e" 2>&1); then
+                        h_withdraw asked
+                    elif [ -d "$h_e" ]; then
+                        h_seal asked
+                    else
                         h_answer refused unwritable "$h_err"
                         return
-                    }
-                    h_seal asked
+                    fi
                     h_settle
                 }
             fi

@@ -7,6 +7,7 @@
 //     pid         v1 SUPERVISOR BIRTH LEADER BIRTH WATCHER .     written just before the command starts,
 //                 v1 sealed WHY BOOT UPTIME 0 .                  or by a process that prevents the start
 //     own.N       the same line, before the local supervisor's process N linked it to `pid`; own.0 if preallocated
+//     sealed      empty; stands in for a seal that a full disk has no room for, and counts only while `pid` is empty
 //     out, err    the command's output; `.head` and `.tail` are added once it has been truncated
 //     room        empty; it was filled once to check for free space
 //     stop        v1 timeout|stopped UPTIME GRACE .              a stop was requested
@@ -16,7 +17,9 @@
 //     status.new  space that is reserved for `status`, in case the disk fills up
 //
 // The directory decides which process may start the command, and the first line of `pid` decides whether it starts. A
-// process can prevent the start by writing that line, which makes "never" a guarantee instead of an observation.
+// process can prevent the start by writing that line, which makes "never" a guarantee instead of an observation. An empty
+// file cannot settle a race, so only the process that created the directory, or that would execute the command, may
+// create `sealed`.
 //
 // The final full stop distinguishes a complete line from a torn one. A busy disk can stall a process between creating a
 // file and writing to it, and the connection may be cut in that interval.
@@ -39,6 +42,8 @@ extension ShellText {
         }
         # The input is no longer needed, and may contain secrets.
         h_seal() { h_own "v1 sealed $1 $h_boot $h_now 0" && rm -f "$h_e/in"; }
+        # Seals a receipt whose directory this process created, even on a full disk.
+        h_withdraw() { h_seal "$1" || { [ ! -s "$h_e/pid" ] && printf '' >"$h_e/sealed"; }; }
         """#
     )
 
@@ -62,6 +67,9 @@ extension ShellText {
                     return
                 }
                 h_begun=1 h_dot=
+            elif [ -e "$h_e/sealed" ]; then
+                h_state=sealed h_why=disk-full
+                return
             fi
             [ -e "$h_e/claim" ] && read -r h_v h_kind h_cterm h_cboot h_claimed h_cpid h_cbirth h_dot <"$h_e/claim"
             [ "$h_dot" = . ] || return 0

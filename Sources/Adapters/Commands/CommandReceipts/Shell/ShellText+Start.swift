@@ -71,7 +71,7 @@ extension ShellText {
             h_answer refused unwritable "$h_err"
             return 1
         }
-        # Checks that `pid` will fit. On a disk that fills up between claim and `pid`, the command can be neither started nor sealed.
+        # Checks that `pid` will fit, so that a nearly full disk is refused with the system's error.
         h_room() {
             printf '%8192s' '' >>"$h_e/room" && printf '' >"$h_e/room"
         }
@@ -81,7 +81,7 @@ extension ShellText {
             h_why=
             h_spent && h_why=budget
             [ "$h_top" -gt "$h_term" ] && h_why=term
-            [ "$h_why" ] && h_seal "$h_why" && {
+            [ "$h_why" ] && h_withdraw "$h_why" && {
                 rm -f "$h_e/in" "$h_e/status.new"
                 case $h_why in
                 term) h_answer refused term "$h_top" ;;
@@ -324,7 +324,10 @@ extension ShellText {
         h_stat "$PPID"
         h_bossbirth=$h_birth
         h_stat "$$"
-        h_own "v1 $PPID $h_bossbirth $$ $h_birth $h_watcher" || exit 1
+        h_own "v1 $PPID $h_bossbirth $$ $h_birth $h_watcher" || {
+            [ -s "$h_e/pid" ] || printf '' >"$h_e/sealed"
+            exit 1
+        }
         """#
     )
 

@@ -65,7 +65,7 @@ extension ShellText {
             h_host && h_store && h_raise || return
             h_e=$h_s/$h_effect
             [ -e "$h_e" ] || ! h_gone || return
-            [ -e "$h_e" ] || h_err=$(mkdir -m 700 "$h_e" 2>&1)
+            [ ! -e "$h_e" ] && h_err=$(mkdir -m 700 "$h_e" 2>&1) && h_withdraw stopped
             # A stop can still prevent a command that has not started.
             # After a reboot, `pid` may be missing because it was never flushed.
             h_look
