@@ -43,11 +43,12 @@ import Testing
         try? String(contentsOfFile: "\(self.project.directory)/\(name)", encoding: .utf8)
     }
 
-    @Test func `a new project runs and passes its tests`() async throws {
+    @Test func `a new project runs, and passes its tests and verification`() async throws {
         try await self.run("init")
         let run = try await self.run("run runbooks/hello.yaml")
         #expect("\(run)".contains("Hello, world"), "\(run)")
         try await self.run("test --strict")
+        try await self.run("verify runbooks/hello.yaml")
         try await self.run("check --strict selfheal.yaml runbooks/hello.yaml")
         try await self.run("new web")
         #expect(self.read("web.yaml")?.lowercased().contains("zookeeper") == false)

@@ -49,6 +49,11 @@ package enum StarterProject {
           - id: report
             notify: { channels: [oncall], severity: info, message: "${{ steps.greet.results[0].stdout }}" }
 
+        # These steps run if the run fails.
+        on_failure:
+          - id: alert
+            notify: { channels: [oncall], severity: warning, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+
         """
 
     private static let tests = """
@@ -64,11 +69,11 @@ package enum StarterProject {
             commands: [{ step: greet, stdout: "Hello, world" }]
             expect: { outcome: succeeded, notices: [{ to: oncall, says: "Hello, world" }] }
 
-          - case: nothing is reported if the command does not succeed
+          - case: a failure is reported
             table:
               - { row: it fails, commands: [{ step: greet, fails: always }] }
               - { row: it hangs, commands: [{ step: greet, hangs: always }] }
-            expect: { outcome: failed, notices: [] }
+            expect: { outcome: failed, notices: [{ to: oncall, says: "Failed at greet" }] }
 
         """
 }
