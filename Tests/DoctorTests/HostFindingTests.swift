@@ -74,6 +74,7 @@ import Testing
         let host = self.finding { $0.isWritable = false }
         #expect(host.marks[.receipts]?.grade == .wrong)
         #expect(try #require(host.findings.first).detail.contains("/root is not a writable directory"))
+        #expect(host.findings.first?.remedy?.contains("make /root/.selfheal/effects a directory that") == true)
     }
 
     @Test func `low disk space is a problem, and unknown disk space is reported as unknown`() {

@@ -193,8 +193,8 @@ package struct HostFinding: Hashable, Sendable {
             : "the receipt directory \(answer.directory) cannot be created: \(answer.nearest) is not a writable "
                 + "directory"
         let remedy =
-            "every command would be refused; make \(answer.nearest) writable for \(Self.user(of: answer)), or "
-            + "move it away"
+            "commands need receipts; make \(answer.directory) a directory that \(Self.user(of: answer)) owns and can "
+            + "write to. With 'become', 'become.receipts' can name another directory"
         self.add(.receipts, .wrong, "NO", Finding(self.node, .wrong, detail, remedy: remedy))
     }
 
