@@ -496,7 +496,7 @@ let package = Package(
             ["InventoryImport", "RunPlan", "RunbookSource", "RunbookYAML", "SelfhealConfiguration"]
         ),
         tests("WebTests", ["CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "TestSupport", "selfheal"]),
-        tests("IntegrationTests", ["LabBrokers", "TestSupport", "selfheal"]),
+        tests("IntegrationTests", ["LabBrokers", "SSHClient", "TestSupport", "selfheal"]),
         tests(
             "LanguageServerTests",
             [

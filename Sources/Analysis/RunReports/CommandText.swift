@@ -31,6 +31,18 @@ extension Action.Command {
     }
 }
 
+extension Action {
+    /// The summary, with its arguments quoted if it is a command line.
+    ///
+    /// The summary itself is stored and matched by runbook tests, so it has no quotes.
+    var quotedSummary: String {
+        guard case .arguments(let words) = self.command, self.summary == words.joined(separator: " ") else {
+            return self.summary
+        }
+        return self.command.headline
+    }
+}
+
 extension Action.Setting {
     /// The user, directory, environment and input of a command, where they are not the defaults.
     package var details: [String] {

@@ -94,7 +94,7 @@ package struct RunReport {
     /// Returns the whole timeline, with the last lines of each command's output.
     package func timeline(width: Int) -> [Timeline.Line] {
         var timeline = Timeline(of: self.run, width: width)
-        timeline.showsOutput = true
+        timeline.shownOutput = .all
         var lines: [Timeline.Line] = []
         for chapter in self.chapters {
             lines += timeline.lines(for: chapter.event)

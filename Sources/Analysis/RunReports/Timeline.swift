@@ -19,6 +19,14 @@ package struct Timeline: Sendable {
         case alarm
     }
 
+    /// The commands whose last lines of output are shown after their result.
+    package enum ShownOutput: Sendable {
+        case none
+        /// Commands that do not stream their output: those without a receipt, and those of a previous engine.
+        case notStreamed
+        case all
+    }
+
     package struct Line: Sendable {
         package var at: Instant
         package var weight: Weight
@@ -35,10 +43,7 @@ package struct Timeline: Sendable {
     private let room: Int
 
     private let run: RunID
-    /// Whether a command's output is shown after its result.
-    ///
-    /// In live progress it has already been streamed.
-    package var showsOutput = false
+    package var shownOutput = ShownOutput.none
 
     /// Creates a timeline for a terminal with `width` columns.
     package init(of run: RunID, width: Int = 120) {
@@ -56,6 +61,7 @@ package struct Timeline: Sendable {
     private var verbs: [StepKey: String] = [:]
     private var acts: [EffectID: Action] = [:]
     private var begun: [EffectID: Instant] = [:]
+    private var inquired: Set<EffectID> = []
     /// The reports of the probe that ended the step, if any.
     private var seen: [ProbeReport] = []
 
@@ -75,7 +81,7 @@ package struct Timeline: Sendable {
             let took = self.begun[effect].flatMap { wasSent ? " after \(at.elapsed(since: $0).rounded)" : nil } ?? ""
             let ending = self.acts[effect]?.text(of: report) ?? report.ending.text
             let line = Line(at: at, weight: .detail, text: "\(self.name(of: effect)): \(ending)\(took)")
-            return [line] + (self.showsOutput ? Self.output(of: report, at: at) : [])
+            return [line] + (self.showsOutput(of: effect) ? Self.output(of: report, at: at) : [])
         case .cancelRequested(let person, let because, _):
             let why = because.isEmpty ? "" : ": \(because)"
             return [Line(at: at, weight: .alarm, text: "cancelled by \(person)\(why)")]
@@ -111,6 +117,7 @@ package struct Timeline: Sendable {
             guard case .inquire = effect else {
                 return []
             }
+            self.inquired.insert(act.effect)
             return [Line(at: at, weight: .detail, text: "\(self.name(of: act.effect)): checking its result")]
         case .stop(let effect): return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): stopping")]
         case .openGate(let gate):
@@ -197,12 +204,22 @@ package struct Timeline: Sendable {
         return Line(at: at, weight: isFine ? .main : .alarm, text: "\(mark) \(step) \(outcome.rawValue)\(took)\(why)")
     }
 
+    private func showsOutput(of effect: EffectID) -> Bool {
+        guard self.shownOutput == .notStreamed, let act = self.acts[effect] else {
+            return self.shownOutput == .all
+        }
+        if case .request = act.command {
+            return false
+        }
+        return act.repeating == .never || self.inquired.contains(effect)
+    }
+
     /// Returns the last lines of a command's output.
     private static func output(of report: CommandReport, at: Instant) -> [Line] {
         [report.standardOutput, report.standardError].flatMap { text -> [Line] in
             let lines = text.split(separator: "\n", omittingEmptySubsequences: true)
             let left = lines.count - self.outputLines
-            let more = left > 0 ? ["… \(left) earlier lines omitted; use --format json to see them"] : []
+            let more = left > 0 ? ["… \(left) earlier lines omitted; 'selfheal show --format json' has them"] : []
             let shown = more + lines.suffix(self.outputLines).map { String($0).shortened(to: self.outputWidth) }
             return shown.map { Line(at: at, weight: .detail, text: "│ \($0.printable)") }
         }
@@ -218,7 +235,7 @@ package struct Timeline: Sendable {
             return effect.text
         }
         let attempt = act.attempt > 1 ? ", attempt \(act.attempt)" : ""
-        return "\(act.summary.shortened(to: self.room)) on \(act.target?.text ?? "this machine")\(attempt)"
+        return "\(act.quotedSummary.shortened(to: self.room)) on \(act.target?.text ?? "this machine")\(attempt)"
     }
 }
 

@@ -52,6 +52,9 @@ extension RunDriver.Dependencies {
             }
             let mask = self.secrets.streamMask()
             let report = await self.commands.run(revealed, on: act.node(in: inventory)) { output in
+                if output.followsCut {
+                    mask.discardBufferedText()
+                }
                 let text = mask.pass(output.text, isError: output.isError)
                 if !text.isEmpty {
                     onOutput(CommandOutput(effect: output.effect, isError: output.isError, text: text))

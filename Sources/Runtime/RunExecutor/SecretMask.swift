@@ -217,6 +217,11 @@ final class StreamMask: Sendable {
         }
     }
 
+    /// Drops the text that may be the start of a secret, because the rest will never arrive.
+    func discardBufferedText() {
+        self.held.withLock { $0.removeAll() }
+    }
+
     /// Returns the buffered text that turned out not to be a secret.
     func finish(isError: Bool) -> String {
         let held = self.held.withLock { $0.removeValue(forKey: isError) }

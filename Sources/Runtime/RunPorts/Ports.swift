@@ -98,11 +98,14 @@ package struct CommandOutput: Hashable, Sendable {
     package var effect: EffectID
     package var isError: Bool
     package var text: String
+    /// Whether both streams were cut off before this text, possibly in the middle of a secret.
+    package var followsCut: Bool
 
-    package init(effect: EffectID, isError: Bool, text: String) {
+    package init(effect: EffectID, isError: Bool, text: String, followsCut: Bool = false) {
         self.effect = effect
         self.isError = isError
         self.text = text
+        self.followsCut = followsCut
     }
 }
 

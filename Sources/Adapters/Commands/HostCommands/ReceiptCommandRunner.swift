@@ -16,6 +16,8 @@ package final class ReceiptCommandRunner: CommandRunner {
     static let grace = Duration.seconds(5)
     /// How long a command's waiter may wait for the host's own report before it gets the stop's result.
     private static let echo = Duration.seconds(5)
+    private static let cutNote =
+        "selfheal: live output was interrupted; waiting for the result, which 'selfheal show' prints with the output\n"
 
     /// The state of a command in flight.
     struct Flight {
@@ -143,6 +145,8 @@ package final class ReceiptCommandRunner: CommandRunner {
             case .report(let report) where !report.isUndecided: return CommandReport(report)
             case .notSent(let reason): return CommandReport(.notSent(reason: reason))
             case .report, .broken:
+                let note = Task.isCancelled ? "" : Self.cutNote
+                onOutput(CommandOutput(effect: act.effect, isError: true, text: note, followsCut: true))
                 // The command survives the lost connection, so query its outcome.
                 return await self.follow(act, at: place)
             }

@@ -105,8 +105,8 @@ extension ReceiptCommandRunner {
         switch await self.speak(wrapper.open(), wrapper, at: place, timeout: self.timeLimit.slack) {
         case .report(let report):
             switch report.answer {
-            case .refused(let refusal): throw PlaceError(message: "\(place.name): \(refusal)", refusal: refusal)
-            case .doubt(let doubt): throw PlaceError(message: "\(place.name): \(doubt)")
+            case .refused(let refusal): throw PlaceError(message: "\(refusal)", refusal: refusal)
+            case .doubt(let doubt): throw PlaceError(message: "\(doubt)")
             default: return report.store?.incarnation
             }
         case .notSent(let reason), .broken(let reason): throw PlaceError(message: reason)

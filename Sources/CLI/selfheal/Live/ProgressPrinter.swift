@@ -10,11 +10,16 @@ import Synchronization
 
 /// Prints the progress of a run to standard error.
 final class ProgressPrinter: RunObserver {
+    private struct Stream: Hashable {
+        var effect: EffectID
+        var isError: Bool
+    }
+
     private struct State {
         var timeline: Timeline?
         var startedAt: Instant?
-        /// The buffered text of unterminated lines, by command and stream.
-        var unfinished: [String: String] = [:]
+        /// The buffered text of unterminated lines.
+        var unfinished: [Stream: String] = [:]
     }
 
     /// The maximum displayed length of a line.
@@ -36,6 +41,9 @@ final class ProgressPrinter: RunObserver {
     }
 
     func happened(_ event: RunEvent, in run: RunID) {
+        if case .ended(let effect, _, _) = event {
+            self.finishLines(of: effect, in: run)
+        }
         self.print(run) { $0.lines(for: event) }
     }
 
@@ -47,7 +55,7 @@ final class ProgressPrinter: RunObserver {
         guard !self.isQuiet else {
             return
         }
-        let stream = "\(output.effect) \(output.isError)"
+        let stream = Stream(effect: output.effect, isError: output.isError)
         let (lines, host) = self.state.withLock { state -> ([Substring], NodeName?) in
             let text = (state.unfinished[stream] ?? "") + output.text
             var lines = text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -63,10 +71,19 @@ final class ProgressPrinter: RunObserver {
         }
     }
 
+    /// Prints a command's last lines if they have no newline.
+    private func finishLines(of effect: EffectID, in run: RunID) {
+        for isError in [false, true]
+        where self.state.withLock({ $0.unfinished[Stream(effect: effect, isError: isError)] != nil }) {
+            self.printed(CommandOutput(effect: effect, isError: isError, text: "\n"), in: run)
+        }
+    }
+
     private func print(_ run: RunID, _ lines: (inout Timeline) -> [Timeline.Line]) {
         let texts = self.state.withLock { state in
             var timeline = state.timeline ?? Timeline(of: run, width: Terminal.width(of: STDERR_FILENO))
             state.timeline = nil
+            timeline.shownOutput = .notStreamed
             let timelineLines = lines(&timeline)
             state.timeline = timeline
             return timelineLines.map { line in

@@ -33,7 +33,7 @@ struct RunView: Sendable {
     init(of binding: RunBinding, events: [RunEvent]) {
         self.machine = RunMachine(binding: binding)
         self.timeline = Timeline(of: binding.run, width: StepOutline.width)
-        self.timeline.showsOutput = true
+        self.timeline.shownOutput = .all
         let mismatch = VoteMismatch.first(in: events, of: binding)
         self.append(events.prefix(mismatch.map { $0.record - 1 } ?? events.count))
         self.problem = self.problem ?? mismatch.map { "record \($0.record): \($0.message)" }

@@ -1,0 +1,105 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Glibc
+import Testing
+
+/// Tests what `run`, `resume` and `show` print of a command on a real sshd.
+@Suite struct LiveOutputTests {
+    /// A shell loop that waits until the test calls ``release()``.
+    private static let hold = #"until [ -e "$HOME/go" ] || [ ! -d "$HOME" ]; do sleep 0.1; done"#
+
+    private let project: Project
+    private let home: String
+    private let server: TestServer
+
+    init() throws {
+        self.project = try Project([:])
+        self.home = "\(self.project.directory)/home"
+        try FileManager.default.createDirectory(atPath: self.home, withIntermediateDirectories: true)
+        self.server = try TestServer(home: self.home)
+        let key = try String(contentsOf: self.server.file("host_ed25519.pub"), encoding: .utf8)
+        let configuration = """
+            cluster:
+              nodes:
+                - name: alpha
+                  host: 127.0.0.1
+                  roles: [web]
+                  ssh: { port: \(self.server.port), host_key: "\(key.trimmingCharacters(in: .newlines))" }
+            ssh: { user: \(NSUserName()), identity_file: \(self.server.file("user").path) }
+            """
+        _ = try Selfheal.write(configuration, "selfheal.yaml", in: self.project.directory)
+    }
+
+    /// Starts a runbook with one command, whose keys are `keys`.
+    private func start(_ keys: [String], usesSecret: Bool = false) throws -> Running {
+        let runbook = """
+            runbook: say
+            targets: { web: { role: web } }
+            \(usesSecret ? "parameters: { token: { type: secret } }" : "")
+            steps:
+              - id: say
+                run:
+                  \((["targets: web", "effect: changes"] + keys).joined(separator: "\n      "))
+            """
+        _ = try Selfheal.write(runbook, "say.yaml", in: self.project.directory)
+        let words = ["run", "say.yaml"] + (usesSecret ? ["--param", "token=${TOKEN}"] : [])
+        return try Running(self.project.arguments(words), environment: ["TOKEN": "s3cr3t-value"])
+    }
+
+    private func release() throws {
+        _ = try Selfheal.write("", "go", in: self.home)
+    }
+
+    private func show() async throws -> String {
+        let listed = try await self.project.run("runs", "--format", "json").output
+        let run = try #require(listed.firstMatch(of: /\d{8}-\d{6}-\w+/)?.output, "\(listed)")
+        return try await self.project.run("show", String(run)).output
+    }
+
+    @Test(arguments: ["guarded", "never"])
+    func `arguments are quoted, and a last line without a newline is shown once`(repeats: String) async throws {
+        let end = try await self.start([#"command: [printf, "%s", "two words"]"#, "repeat: \(repeats)"]).end()
+        #expect(end.status == 0, "\(end)")
+        for text in [end.complaint, try await self.show()] {
+            #expect(text.contains("printf '%s' 'two words' on alpha: done"), "\(text)")
+            #expect(text.ranges(of: "│ two words\n").count == 1, "\(text)")
+        }
+    }
+
+    @Test func `a resumed run shows the output of the command that it waited for`() async throws {
+        let engine = try self.start(["script: 'echo before; \(Self.hold); echo after'"])
+        try await engine.says("│ before")
+        engine.signal(SIGKILL)
+        _ = try await engine.end()
+        let next = try Running(self.project.arguments(["resume"]))
+        try await next.says("checking its result")
+        try self.release()
+        let end = try await next.end()
+        #expect(end.status == 0 && end.complaint.contains("│ after"), "\(end)")
+    }
+
+    @Test func `a lost connection is reported, and a secret that it splits stays hidden`() async throws {
+        let script = #"printf "before\n%.6s" "$TOKEN"; \#(Self.hold); echo "${TOKEN#??????}"; echo after"#
+        let engine = try self.start(
+            ["script: '\(script)'", #"env: { TOKEN: "${{ parameters.token }}" }"#],
+            usesSecret: true
+        )
+        try await engine.says("│ before")
+        self.server.killConnections()
+        try await engine.says("live output was interrupted")
+        try self.release()
+        let end = try await engine.end()
+        #expect(end.status == 0 && !end.complaint.contains("s3cr3t"), "\(end)")
+        let shown = try await self.show()
+        #expect(shown.contains("│ <secret>") && shown.contains("│ after"), "\(shown)")
+    }
+
+    @Test func `a receipt error names the host once`() async throws {
+        _ = try Selfheal.write("", ".selfheal", in: self.home)
+        let end = try await self.start([#"command: ["true"]"#]).end()
+        #expect(end.status == 1, "\(end)")
+        #expect(end.complaint.contains("true on alpha: not sent: the receipt could not be written"), "\(end)")
+    }
+}
