@@ -359,7 +359,7 @@ let package = Package(
                 "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
                 "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
                 "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "WebAPI",
+                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "SystemPackage", "WebAPI",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),

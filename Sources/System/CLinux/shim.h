@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/memfd.h>
 #include <malloc.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -21,6 +22,7 @@
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <sys/un.h>
 #include <time.h>
@@ -71,6 +73,11 @@ static inline int clinux_getsockname(int fd, struct sockaddr *address, socklen_t
 /// Names the calling thread, for `top` and core dumps; 15 characters are kept.
 static inline int clinux_name_thread(const char *name) {
     return prctl(PR_SET_NAME, name, 0, 0, 0);
+}
+
+/// Creates an anonymous file in memory that is closed on exec. Returns its descriptor, or -1 with errno set.
+static inline int clinux_memory_file(const char *name) {
+    return (int)syscall(SYS_memfd_create, name, MFD_CLOEXEC);
 }
 
 /// Closes every descriptor from `first` up in the child; Swift's Glibc module does not have it.

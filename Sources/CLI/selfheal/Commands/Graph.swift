@@ -9,6 +9,8 @@ import RunReports
 import RunVocabulary
 import RunbookSource
 import Subprocess
+import SystemIO
+import SystemPackage
 
 struct Graph: AsyncParsableCommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
@@ -52,10 +54,12 @@ struct Graph: AsyncParsableCommand {
             throw ExitCode.negativeResult
         }
         do {
+            let input = FileDescriptor(rawValue: try InputFile.open(holding: Array(text.utf8)))
+            defer { try? input.close() }
             let result = try await Subprocess.run(
                 .name("dot"),
                 arguments: ["-Tsvg"],
-                input: .string(text),
+                input: .fileDescriptor(input, closeAfterSpawningProcess: false),
                 output: .string(limit: Self.sizeLimit),
                 error: .string(limit: 64 << 10)
             )

@@ -5,6 +5,7 @@ import CommandReceipts
 import Glibc
 import Subprocess
 import Synchronization
+import SystemIO
 import SystemPackage
 
 /// Runs a program on the engine's machine with `/bin/sh -c`, in its own session.
@@ -89,12 +90,14 @@ private final class LocalShell: Sendable {
         var options = PlatformOptions()
         options.createSession = true
         do {
+            let input = FileDescriptor(rawValue: try InputFile.open(holding: script.standardInput))
+            defer { try? input.close() }
             let result = try await Subprocess.run(
                 .path("/bin/sh"),
                 arguments: ["-c", script.commandLine],
                 environment: self.environment.forSubprocess,
                 platformOptions: options,
-                input: .array(script.standardInput),
+                input: .fileDescriptor(input, closeAfterSpawningProcess: false),
                 output: .sequence,
                 error: .sequence
             ) { execution in
