@@ -7,6 +7,7 @@ import Glibc
 /// The whole standard input of a child process, as an anonymous file in memory.
 ///
 /// Writing to a pipe fails if the child exits first. That raises SIGPIPE, or else swift-subprocess aborts this process.
+/// A pipe that is filled in advance, as for plug-ins, holds only 1 MiB by default, and a script can be larger.
 package enum InputFile {
     package struct Failure: Error, CustomStringConvertible {
         package let description: String

@@ -22,7 +22,7 @@ package struct Timeline: Sendable {
     /// The commands whose last lines of output are shown after their result.
     package enum ShownOutput: Sendable {
         case none
-        /// Commands that do not stream their output: those without a receipt, and those of a previous engine.
+        /// Commands with `repeat: never`, and those that were started before the run was resumed.
         case notStreamed
         case all
     }

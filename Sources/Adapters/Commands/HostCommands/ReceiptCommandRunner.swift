@@ -145,6 +145,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             case .report(let report) where !report.isUndecided: return CommandReport(report)
             case .notSent(let reason): return CommandReport(.notSent(reason: reason))
             case .report, .broken:
+                // A stopped command needs no note, but the caller must still drop a partial secret.
                 let note = Task.isCancelled ? "" : Self.cutNote
                 onOutput(CommandOutput(effect: act.effect, isError: true, text: note, followsCut: true))
                 // The command survives the lost connection, so query its outcome.
