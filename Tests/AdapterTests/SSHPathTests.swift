@@ -11,6 +11,7 @@ import RunPorts
 import RunVocabulary
 import SSHClient
 import SystemIO
+import TestSupport
 import Testing
 
 /// Probes, `doctor` and commands in every `repeat:` mode treat a real sshd alike.
@@ -41,9 +42,7 @@ import Testing
         }
 
         func write(_ name: String, _ text: String) throws {
-            let path = self.home.appending(path: name).path
-            try text.write(toFile: path, atomically: false, encoding: .utf8)
-            try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)
+            try writeProgram(text, to: self.home.appending(path: name).path)
         }
 
         func engine() throws -> ReceiptCommandRunner {

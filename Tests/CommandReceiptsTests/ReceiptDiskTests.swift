@@ -4,6 +4,7 @@
 import CommandReceipts
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 /// Tests hosts whose disk cannot store a receipt.
@@ -94,10 +95,7 @@ import Testing
         let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
         #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
         // Flushing is the last step of a claim.
-        let sync = host.file("tools/sync")
-        try "#!/bin/sh\ncat /dev/zero >'\(volume.path)/ballast'\nexit 0\n"
-            .write(toFile: sync, atomically: true, encoding: .utf8)
-        try #require(chmod(sync, 0o700) == 0)
+        try writeProgram("#!/bin/sh\ncat /dev/zero >'\(volume.path)/ballast'\nexit 0\n", to: host.file("tools/sync"))
         let command = try ReceiptOnceTests.ledger(host, "squeezed")
         #expect(try host.start(command, wrapper).answer == .refused(.sealed(because: "disk-full")))
         #expect(try host.ask(command.id, wrapper).answer == .never(sealed: true))

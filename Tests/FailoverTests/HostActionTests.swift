@@ -100,7 +100,7 @@ import Testing
             "switch": #"echo "$*" >>log"#,
         ]
         for (name, line) in programs {
-            chmod(try Selfheal.write("#!/bin/sh\ncd \(directory) && \(line)\n", name, in: directory), 0o755)
+            try writeProgram("#!/bin/sh\ncd \(directory) && \(line)\n", to: "\(directory)/\(name)")
         }
         // This 'unfence' succeeds without an effect, which the check after it must notice.
         for (action, outcome) in [("fence", "succeeded"), ("unfence", "failed")] {

@@ -87,8 +87,8 @@ struct RedisFailoverTests {
         let site = try await Site(password: nil)
         defer { site.host.stop() }
         let directory = site.host.directory
-        let program = try Selfheal.write("#!/bin/sh\nkill -KILL $(cat \(directory)/$1.pid)\n", "fence", in: directory)
-        chmod(program, 0o755)
+        let program = "\(directory)/fence"
+        try writeProgram("#!/bin/sh\nkill -KILL $(cat \(directory)/$1.pid)\n", to: program)
         try await site.start(settings: ", redis_fence_program: \(program)")
         // The primary still accepts connections, but tells neither the probe nor its replicas anything.
         try await site.send(1, "ACL", "SETUSER", "default", "-psync", "-sync", "-info")

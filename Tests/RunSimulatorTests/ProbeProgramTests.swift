@@ -4,6 +4,7 @@
 import Foundation
 import RunPlan
 import RunVocabulary
+import TestSupport
 import Testing
 
 // The shell probes of the shipped runbooks report what their comments claim. Each is extracted from the compiled plan
@@ -288,9 +289,7 @@ import Testing
     }
 
     private static func write(_ text: String, _ directory: URL, _ name: String) throws {
-        let file = directory.appending(path: name)
-        try Data(text.utf8).write(to: file)
-        try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: file.path())
+        try writeProgram(text, to: directory.appending(path: name).path())
     }
 }
 
