@@ -33,13 +33,14 @@ import Testing
     }
 
     /// Starts a runbook with one command, whose keys are `keys`.
-    private func start(_ keys: [String], usesSecret: Bool = false) throws -> Running {
+    private func start(_ keys: [String], usesSecret: Bool = false, timeout: String = "1m") throws -> Running {
         let runbook = """
             runbook: say
             targets: { web: { role: web } }
             \(usesSecret ? "parameters: { token: { type: secret } }" : "")
             steps:
               - id: say
+                timeout: \(timeout)
                 run:
                   \((["targets: web", "effect: changes"] + keys).joined(separator: "\n      "))
             """
@@ -94,6 +95,32 @@ import Testing
         #expect(end.status == 0 && !end.complaint.contains("s3cr3t"), "\(end)")
         let shown = try await self.show()
         #expect(shown.contains("│ <secret>") && shown.contains("│ after"), "\(shown)")
+    }
+
+    @Test func `without a receipt, a secret that the command's timeout splits stays hidden`() async throws {
+        let script = #"printf "before\n%.6s" "$TOKEN"; \#(Self.hold)"#
+        let keys = ["script: '\(script)'", #"env: { TOKEN: "${{ parameters.token }}" }"#, "repeat: never"]
+        let end = try await self.start(keys, usesSecret: true, timeout: "3s").end()
+        for text in [end.complaint, try await self.show()] {
+            #expect(text.contains("│ before") && text.contains("│ <secret>") && !text.contains("s3cr3t"), "\(text)")
+        }
+    }
+
+    @Test func `without a receipt, secrets stay hidden where long output is truncated`() async throws {
+        // Each shift moves the truncation to another place in the secret.
+        for shift in ["", "xxxx", "xxxxxxxx"] {
+            let script = #"echo \#(shift); yes "$TOKEN" | head -n 20000; echo \#(shift)"#
+            let keys = ["script: '\(script)'", #"env: { TOKEN: "${{ parameters.token }}" }"#, "repeat: never"]
+            let text = try await self.start(keys, usesSecret: true).end().complaint
+            #expect(text.contains("[…]") && !text.contains("s3cr3t") && !text.contains("-value"))
+        }
+    }
+
+    @Test func `a command that runs although its receipt cannot be written shows its output`() async throws {
+        _ = try Selfheal.write("", ".selfheal", in: self.home)
+        let end = try await self.start(["script: 'echo freed; echo skipped >&2'", "repeat: safe"]).end()
+        #expect(end.status == 0 && end.complaint.contains("running without a receipt"), "\(end)")
+        #expect(["│ freed\n", "│ skipped\n"].allSatisfy { end.complaint.ranges(of: $0).count == 1 }, "\(end)")
     }
 
     @Test func `a receipt error names the host once`() async throws {

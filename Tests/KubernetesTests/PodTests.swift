@@ -11,13 +11,13 @@ extension OnKubernetes {
     ///
     /// Scripted brokers answer for their pods.
     @Suite struct PodTests {
-        private static func runbook(_ verb: String = "restart") -> String {
+        private static func runbook(_ verb: String = "restart", keys: String = "") -> String {
             """
             runbook: one
             targets: { brokers: { role: kafka_broker } }
             steps:
               - id: act
-                run: { targets: "[brokers[0]]", service: kafka, do: \(verb) }
+                run: { targets: "[brokers[0]]", service: kafka, do: \(verb)\(keys) }
                 timeout: 2m
             """
         }
@@ -54,6 +54,7 @@ extension OnKubernetes {
             try await namespace.deployKafka(mayBeUnavailable: 0)
             let files = [
                 "restart.yaml": Self.runbook(), "start.yaml": Self.runbook("start"), "stop.yaml": Self.runbook("stop"),
+                "once.yaml": Self.runbook("start", keys: ", repeat: never"),
             ]
             let project = try namespace.project(brokers, files: files)
             let uid = try namespace.uid("kafka-0")
@@ -64,6 +65,8 @@ extension OnKubernetes {
             #expect(refused.status != 0 && refused.complaint.contains("disruption budget"), "\(refused)")
             let started = try await project.run("run", "start.yaml")
             #expect(started.status == 0 && started.complaint.contains("already running"), "\(started)")
+            let once = try await project.run("run", "once.yaml")
+            #expect(once.complaint.ranges(of: "already running").count == 1, "\(once)")
             let stopped = try await project.run("run", "stop.yaml")
             #expect(stopped.status != 0 && stopped.complaint.contains("but not stopped"), "\(stopped)")
 

@@ -96,6 +96,16 @@ import Testing
         #expect(shown == "a <secret>\(CommandReport.gap)<secret> z\(CommandReport.gap)end")
     }
 
+    @Test(arguments: ["", "long\(CommandReport.gap)"])
+    func `the start of a secret at the end of the output is masked unless the command exited`(start: String) {
+        let secrets = RunSecrets(["token": Secret(Self.secret)])
+        func output(after ending: CommandReport.Ending) -> String {
+            secrets.mask(CommandReport(ending, standardOutput: "\(start) see s3cr")).standardOutput
+        }
+        #expect(output(after: .inDoubt(reason: "the connection was lost")) == "\(start) see <secret>")
+        #expect(output(after: .exited(status: 0)) == "\(start) see s3cr")
+    }
+
     @Test func `output that only starts like a secret is eventually shown`() {
         let stream = StreamMask(self.mask)
         #expect(stream.pass("see s3cr", isError: false) == "see ")

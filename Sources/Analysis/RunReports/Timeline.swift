@@ -22,8 +22,8 @@ package struct Timeline: Sendable {
     /// The commands whose last lines of output are shown after their result.
     package enum ShownOutput: Sendable {
         case none
-        /// Commands with `repeat: never`, and those that were started before the run was resumed.
-        case notStreamed
+        /// Commands that were started before the run was resumed, whose output is not streamed.
+        case resumed
         case all
     }
 
@@ -205,13 +205,13 @@ package struct Timeline: Sendable {
     }
 
     private func showsOutput(of effect: EffectID) -> Bool {
-        guard self.shownOutput == .notStreamed, let act = self.acts[effect] else {
+        guard self.shownOutput == .resumed else {
             return self.shownOutput == .all
         }
-        if case .request = act.command {
+        if case .request? = self.acts[effect]?.command {
             return false
         }
-        return act.repeating == .never || self.inquired.contains(effect)
+        return self.inquired.contains(effect)
     }
 
     /// Returns the last lines of a command's output.

@@ -61,7 +61,7 @@ extension RunDriver.Dependencies {
                 }
             }
             for isError in [false, true] {
-                let text = mask.finish(isError: isError)
+                let text = mask.finish(isError: isError, isInterrupted: report.isInterrupted)
                 if !text.isEmpty {
                     onOutput(CommandOutput(effect: act.effect, isError: isError, text: text))
                 }

@@ -100,8 +100,9 @@ package struct RunSecrets: Sendable {
             return report
         }
         var report = report
-        report.standardOutput = self.mask.maskCut(report.standardOutput, isCut: report.isOutputCut)
-        report.standardError = self.mask.maskCut(report.standardError, isCut: report.isOutputCut)
+        let (isCut, isInterrupted) = (report.isOutputCut, report.isInterrupted)
+        report.standardOutput = self.mask.maskCut(report.standardOutput, isCut: isCut, isInterrupted: isInterrupted)
+        report.standardError = self.mask.maskCut(report.standardError, isCut: isCut, isInterrupted: isInterrupted)
         report.headers = report.headers?.map { self.mask.mask($0) }
         switch report.ending {
         case .notSent(let reason): report.ending = .notSent(reason: self.mask.mask(reason))
@@ -147,6 +148,13 @@ extension RunSecrets {
         }
         let (masked, rest) = self.mask.mask(bytes)
         return String(decoding: masked + SecretMask.withoutBeginning(rest), as: UTF8.self)
+    }
+}
+
+extension CommandReport {
+    /// Whether the command was killed or its connection was lost, so that its output may end in the middle of a secret.
+    var isInterrupted: Bool {
+        if case .exited = self.ending { false } else { true }
     }
 }
 

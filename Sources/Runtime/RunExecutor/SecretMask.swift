@@ -46,19 +46,22 @@ struct SecretMask: Sendable {
 
     /// Masks the secrets in a text, including partial secrets next to a truncation marker.
     ///
-    /// If `isCut` is set and there is no marker, the end of the text was truncated.
-    func maskCut(_ text: String, isCut: Bool = false) -> String {
+    /// If `isCut` is set and there is no marker, the end of the text was truncated. With `isInterrupted`, the end may be
+    /// missing whether or not there is a marker.
+    func maskCut(_ text: String, isCut: Bool = false, isInterrupted: Bool = false) -> String {
         guard !self.isEmpty else {
             return text
         }
         guard let gap = Self.gap(in: Array(text.utf8)) else {
             let (masked, rest) = self.mask(Array(text.utf8))
-            return String(decoding: masked + (isCut ? Self.withoutBeginning(rest) : rest), as: UTF8.self)
+            let end = isCut || isInterrupted ? Self.withoutBeginning(rest) : rest
+            return String(decoding: masked + end, as: UTF8.self)
         }
         let bytes = Array(text.utf8)
         let head = self.mask(Array(bytes[..<gap.lowerBound]))
         let tail = self.mask(self.withoutEnd(Array(bytes[gap.upperBound...])))
-        let masked = head.masked + Self.withoutBeginning(head.rest) + bytes[gap] + tail.masked + tail.rest
+        let end = isInterrupted ? Self.withoutBeginning(tail.rest) : tail.rest
+        let masked = head.masked + Self.withoutBeginning(head.rest) + bytes[gap] + tail.masked + end
         return String(decoding: masked, as: UTF8.self)
     }
 
@@ -223,8 +226,10 @@ final class StreamMask: Sendable {
     }
 
     /// Returns the buffered text that turned out not to be a secret.
-    func finish(isError: Bool) -> String {
-        let held = self.held.withLock { $0.removeValue(forKey: isError) }
-        return String(decoding: held?.rest ?? [], as: UTF8.self)
+    ///
+    /// If the command was interrupted, the text may still be the start of one, and is masked.
+    func finish(isError: Bool, isInterrupted: Bool = false) -> String {
+        let rest = self.held.withLock { $0.removeValue(forKey: isError) }?.rest ?? []
+        return String(decoding: isInterrupted ? SecretMask.withoutBeginning(rest) : rest, as: UTF8.self)
     }
 }

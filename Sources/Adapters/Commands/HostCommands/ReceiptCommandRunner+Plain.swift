@@ -10,7 +10,12 @@ import Synchronization
 
 /// Commands without a receipt: one that is not seen to end is in doubt.
 extension ReceiptCommandRunner {
-    func runUnguarded(_ act: Action, on node: Node?) async -> CommandReport {
+    /// Runs a command, and passes on its output when it ends.
+    func runUnguarded(
+        _ act: Action,
+        on node: Node?,
+        onOutput: @Sendable (CommandOutput) -> Void
+    ) async -> CommandReport {
         let place: Place
         do {
             place = self.place(try self.place(of: node), for: act)
@@ -27,7 +32,13 @@ extension ReceiptCommandRunner {
         program.standardInput = act.setting.input.map { Array($0.value.utf8) }
         program.grace = Self.grace
         let slack = Self.grace + ReceiptWrapper.confirmation + self.timeLimit.slack
-        return CommandReport(await place.run(program, slack: slack, outputLimit: Self.share(of: act)))
+        let result = await place.run(program, slack: slack, outputLimit: Self.share(of: act))
+        for (output, isError) in [(result.standardOutput, false), (result.standardError, true)] {
+            for text in output.chunks where !text.isEmpty {
+                onOutput(CommandOutput(effect: act.effect, isError: isError, text: text))
+            }
+        }
+        return CommandReport(result)
     }
 
     /// Runs a command that is safe to repeat although its receipt cannot be written, so that a full disk can be emptied.
@@ -49,7 +60,7 @@ extension ReceiptCommandRunner {
         self.state.withLock { $0.flights[act.effect]?.hasReceipt = false }
         let note = "selfheal: running without a receipt, which could not be written: \(reason)\n"
         onOutput(CommandOutput(effect: act.effect, isError: true, text: note))
-        return await self.runUnguarded(act, on: node)
+        return await self.runUnguarded(act, on: node, onOutput: onOutput)
     }
 
     /// Whether this engine or an earlier one decided to send the command without a receipt.

@@ -94,7 +94,8 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
         return await self.wait(for: act) {
             act.repeating == .never
-                ? await self.runUnguarded(act, on: node) : await self.runGuarded(act, on: node, onOutput: onOutput)
+                ? await self.runUnguarded(act, on: node, onOutput: onOutput)
+                : await self.runGuarded(act, on: node, onOutput: onOutput)
         }
     }
 

@@ -136,16 +136,20 @@ struct Backoff {
 }
 
 extension ReceiptOutput {
-    /// The output as text.
+    var text: String {
+        self.chunks.joined()
+    }
+
+    /// The output as text, with the truncation marker as a separate chunk, where secret masking expects it.
     ///
     /// A character that was split by the truncation is dropped.
-    var text: String {
+    var chunks: [String] {
         guard self.isTruncated else {
-            return String(decoding: self.head, as: UTF8.self)
+            return [String(decoding: self.head, as: UTF8.self)]
         }
         let head = self.head.droppingCutCharacter
         let tail = self.tail.drop { $0 & 0b1100_0000 == 0b1000_0000 }
-        return String(decoding: head, as: UTF8.self) + CommandReport.gap + String(decoding: tail, as: UTF8.self)
+        return [String(decoding: head, as: UTF8.self), CommandReport.gap, String(decoding: tail, as: UTF8.self)]
     }
 }
 

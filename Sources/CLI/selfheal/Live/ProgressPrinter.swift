@@ -83,7 +83,7 @@ final class ProgressPrinter: RunObserver {
         let texts = self.state.withLock { state in
             var timeline = state.timeline ?? Timeline(of: run, width: Terminal.width(of: STDERR_FILENO))
             state.timeline = nil
-            timeline.shownOutput = .notStreamed
+            timeline.shownOutput = .resumed
             let timelineLines = lines(&timeline)
             state.timeline = timeline
             return timelineLines.map { line in
