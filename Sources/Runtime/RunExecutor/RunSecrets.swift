@@ -152,7 +152,7 @@ extension RunSecrets {
 }
 
 extension CommandReport {
-    /// Whether the command was killed or its connection was lost, so that its output may end in the middle of a secret.
+    /// Whether the command has no exit status, as after a timeout or a lost connection, so its output may end mid-secret.
     var isInterrupted: Bool {
         if case .exited = self.ending { false } else { true }
     }
