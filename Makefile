@@ -2,14 +2,14 @@
 # make demo CASE=cascade   kills two of three brokers; with KAFKA_HOME=DIR they are real, and the demo counts lost records
 # make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
 # make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
-# make test-failover   runs every fault story of the failover with etcd and with Consul (docs/failover.md)
-# make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/diagnose.md)
+# make test-failover   runs every fault story of the failover with etcd and with Consul (docs/kafka/failover.md)
+# make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/on-call/diagnose.md)
 # make test            runs every test, including those with real servers
-# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/lab.md)
-# make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/install.md)
+# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/get-started/lab.md)
+# make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/get-started/install.md)
 # make package         builds the Debian package and the tarball in dist/; BINARY=FILE packages an existing release build
 # make test-package    installs, runs, upgrades and removes the packages in a clean Debian container; needs root
-# make image           builds the container image in dist/ with buildah, and runs Selfheal in it; BASE= names its base (docs/deploy.md)
+# make image           builds the container image in dist/ with buildah, and runs Selfheal in it; BASE= names its base (docs/production/deploy.md)
 # make check           runs the linters and the tests except the integration tests; use it before a commit
 # make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics and embedded files
 # make incidents       compares unguarded automation with Selfheal in simulations of public incidents

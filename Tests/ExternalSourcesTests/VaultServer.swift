@@ -128,10 +128,10 @@ final class VaultServer {
     }
 }
 
-/// The code blocks of `docs/secrets.md`.
+/// The code blocks of `docs/integrations/secrets.md`.
 enum Manual {
     static func blocks(_ language: String) throws -> [String] {
-        try String(contentsOfFile: "\(Selfheal.repository)/docs/secrets.md", encoding: .utf8)
+        try String(contentsOfFile: "\(Selfheal.repository)/docs/integrations/secrets.md", encoding: .utf8)
             .components(separatedBy: "```\(language)\n").dropFirst().map { $0.components(separatedBy: "```")[0] }
     }
 }

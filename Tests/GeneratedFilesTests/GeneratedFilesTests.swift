@@ -22,7 +22,7 @@ import Testing
     @Test func `the references of the file formats are current`() throws {
         let configuration = ReferencePage(
             title: "Configuration reference",
-            guide: "[Configuration](../configuration.md) explains layers, environments and secrets.",
+            guide: "[Configuration](../production/configuration.md) explains layers, environments and secrets.",
             formats: [.configuration]
         )
         try Self.check("docs/reference/configuration.md", is: configuration.text)
@@ -34,7 +34,8 @@ import Testing
         try Self.check("docs/reference/runbook.md", is: runbook.text)
         let scenario = ReferencePage(
             title: "Scenario and test file reference",
-            guide: "[Scenarios](../scenarios.md) and [Testing](../testing.md) have examples.",
+            guide:
+                "[Scenarios](../write-runbooks/scenarios.md) and [Testing](../write-runbooks/testing.md) have examples.",
             formats: [.scenario, .test]
         )
         try Self.check("docs/reference/scenarios-and-tests.md", is: scenario.text)

@@ -48,7 +48,10 @@ extension IntegrationTests {
         @Test func `a runbook is fixed in Neovim`() async throws {
             let directory = "/tmp/selfheal-neovim-\(UUID().uuidString.prefix(8))"
             defer { try? FileManager.default.removeItem(atPath: directory) }
-            let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/editors.md", encoding: .utf8)
+            let page = try String(
+                contentsOfFile: "\(Selfheal.repository)/docs/write-runbooks/editors.md",
+                encoding: .utf8
+            )
             let setUp = try #require(page.firstMatch(of: /```lua\n([^`]*)```/)?.1)
             let file = try Selfheal.write(Self.runbook, "sample.yaml", in: directory)
             let words = [

@@ -8,14 +8,16 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Tests that the examples in docs/watching.md behave as documented.
+/// Tests that the examples in docs/write-runbooks/watching.md behave as documented.
 @Suite struct ConditionTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
     private static let up: [String: Fact] = ["serving": .bool(true)]
 
     /// Returns the documented runbook with only one of its triggers.
     private static func plan(trigger: Int) throws -> Plan {
-        let page = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../docs/watching.md")
+        let page = URL(filePath: #filePath).deletingLastPathComponent().appending(
+            path: "../../docs/write-runbooks/watching.md"
+        )
         let text = try String(contentsOf: page.standardizedFileURL, encoding: .utf8)
         let begin = try #require(text.range(of: "runbook: what_can_be_said"))
         let end = try #require(text.range(of: "```", range: begin.lowerBound..<text.endIndex))

@@ -74,7 +74,9 @@ import Testing
         try await daemon.writes("run_ended")
         #expect(!daemon.output.contains(/"level":"(info|debug|trace)"/))
 
-        let words = try example(startingWith: "selfheal debug --level", in: "debugging.md").prefix { $0 != "\n" }
+        let words = try example(startingWith: "selfheal debug --level", in: "on-call/debugging.md").prefix {
+            $0 != "\n"
+        }
         let changed = try await Selfheal.run(
             site.project.arguments(words.split(separator: " ").dropFirst().map(String.init))
         )
@@ -197,7 +199,8 @@ import Testing
     }
 
     @Test(arguments: [
-        (try example(startingWith: "logging:", in: "debugging.md"), ""), ("logging: { audit: { enabled: true } }", ""),
+        (try example(startingWith: "logging:", in: "on-call/debugging.md"), ""),
+        ("logging: { audit: { enabled: true } }", ""),
         ("debug_mode: true\nprofiling_enabled: true", ""),
         ("logging: { audit: { enabled: false, file: x } }", "RB0500"),
         ("logging: { audit: { enabled: true } }\nsecurity: { audit: { enabled: false } }", "RB0584"),

@@ -17,7 +17,7 @@ import Testing
 
     /// One fenced YAML block of the documentation, with the paths of this checkout.
     private static func documented(_ index: Int) throws -> String {
-        let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/plugins.md", encoding: .utf8)
+        let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/integrations/plugins.md", encoding: .utf8)
         return String(page.matches(of: /(?s)```yaml\n(.*?)```/)[index].1).replacing("/opt/plugins", with: Self.examples)
     }
 

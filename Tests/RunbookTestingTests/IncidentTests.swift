@@ -89,7 +89,7 @@ import Testing
 
     @Test func `the table fits a terminal, lists every incident, and matches the documentation`() throws {
         let table = Incident.table(try Self.names.map { try Self.incident($0) })
-        #expect(try TestFixture.text("docs/incidents.md").contains(table), "\(table)")
+        #expect(try TestFixture.text("docs/write-runbooks/incidents.md").contains(table), "\(table)")
         #expect(table.split(separator: "\n").allSatisfy { $0.count <= 124 }, "\(table)")
         for name in Self.names {
             #expect(table.contains(name.prefix(30)), "\(name)")

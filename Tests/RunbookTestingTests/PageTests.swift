@@ -6,7 +6,7 @@ import RunbookSource
 import RunbookTesting
 import Testing
 
-/// Runs the test examples in docs/testing.md and the tutorial.
+/// Runs the test examples in docs/write-runbooks/testing.md and the tutorial.
 @Suite struct PageTests {
     /// A fenced code block.
     private struct Block {
@@ -38,7 +38,7 @@ import Testing
     }
 
     @Test func `the page shows what the program prints`() throws {
-        let blocks = try Self.blocks(of: "docs/testing.md")
+        let blocks = try Self.blocks(of: "docs/write-runbooks/testing.md")
         let files = blocks.indices.filter { blocks[$0].language == "yaml" && blocks[$0].text.hasPrefix("tests:") }
         try #require(files.count == 3)
         // The first test and its report.
@@ -55,7 +55,7 @@ import Testing
     }
 
     @Test func `the tutorial's case is the shipped one, and so is its report`() throws {
-        let blocks = try Self.blocks(of: "docs/tutorial.md")
+        let blocks = try Self.blocks(of: "docs/get-started/tutorial.md")
         let index = try #require(blocks.firstIndex { $0.language == "yaml" && $0.text.hasPrefix("  - case:") })
         let tests = try TestFixture.text("examples/first_runbook.test.yaml")
         for line in blocks[index].text.split(separator: "\n") {

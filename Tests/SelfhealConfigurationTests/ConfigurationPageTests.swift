@@ -83,7 +83,7 @@ import Testing
     }
 
     @Test func `the example on the page about layers behaves as described`() throws {
-        let text = try #require(Self.blocks("yaml", of: try Repository.text("docs/configuration.md")).first)
+        let text = try #require(Self.blocks("yaml", of: try Repository.text("docs/production/configuration.md")).first)
         let brokers = (1...3).map { "{ name: kafka\($0), host: kafka\($0) }" }.joined(separator: ", ")
         let files = [
             "/etc/selfheal/nodes.yaml": "cluster: { kafka_brokers: [\(brokers)] }",

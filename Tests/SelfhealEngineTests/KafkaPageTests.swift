@@ -22,7 +22,7 @@ import Testing
 
     @Test(arguments: ["ZooKeeper mode", "KRaft with dedicated controllers", "KRaft in combined mode", "SASL and TLS"])
     func `a configuration of the page fits every Kafka runbook`(heading: String) throws {
-        let page = try Self.text("docs/kafka.md")
+        let page = try Self.text("docs/kafka/kafka.md")
         let block = { (text: String) in text.components(separatedBy: "```")[1].dropFirst("yaml".count) }
         let section = try #require(page.components(separatedBy: "\n## \(heading)\n").dropFirst().first)
         let file = SourceFile(path: "selfheal.yaml", text: String(block(page) + block(section)))

@@ -112,8 +112,9 @@ private enum Checkout {
 
     /// Returns every page except the diagnostic pages, whose runbooks are wrong on purpose.
     static func pages() throws -> [String] {
-        try ["", "docs", "docs/language", "docs/decisions", "docs/reference", "docs/runbooks"].flatMap { directory in
-            try self.files(in: directory, ending: ".md")
+        let directories = try self.files(in: "docs", ending: "").filter {
+            !$0.contains(".") && $0 != "docs/diagnostics"
         }
+        return try (["", "docs"] + directories).flatMap { try self.files(in: $0, ending: ".md") }
     }
 }

@@ -85,7 +85,7 @@ class ChartTests(Case):
             self.assertIn(message, self.helm(setting, status=1))
 
     def test_the_documented_values_start_reload_and_restart(self) -> None:
-        self.write("values.yaml", example("deploy.md", "values.yaml"))
+        self.write("values.yaml", example("production/deploy.md", "values.yaml"))
         self.write("values2.yaml", {"runbooks": {"hello.yaml": RUNBOOK}, "config": {"watch": {"manual": "hello.yaml"}}})
         token = "config.http.alertmanager.token=$\\{file:/run/secrets/selfheal/token\\}"
         objects = self.render(OUTSIDE, token)
@@ -123,7 +123,7 @@ class ChartTests(Case):
         probe = [f"{programs}/pg_isready", "--quiet", "--host=127.0.0.1"]
         self.wait_for(server, "postgres.log", "PostgreSQL is ready", lambda: subprocess.call(probe) == 0)
 
-        self.write("values.yaml", example("deploy.md", "ha.yaml"))
+        self.write("values.yaml", example("production/deploy.md", "ha.yaml"))
         objects = self.render(OUTSIDE)
         secret = {
             "postgres-url": "postgres://selfheal@127.0.0.1/postgres",

@@ -69,7 +69,7 @@ class FileTests(Case):
 
         etc, password = self.directory / "etc", "a \"b\" $c `d` \\e 'f'"
         etc.mkdir()
-        variables = documents(example("deploy.md", "group_vars/selfheal.yml"))[0] | {
+        variables = documents(example("production/deploy.md", "group_vars/selfheal.yml"))[0] | {
             "selfheal_directory": str(etc),
             "selfheal_user": str(os.geteuid()),
             "selfheal_environment": {"SLACK_URL": "https://127.0.0.1:1/hook", "PASSWORD": password},

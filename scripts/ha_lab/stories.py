@@ -1,4 +1,4 @@
-"""Runs the named stories, each of which checks one promise of docs/high-availability.md."""
+"""Runs the named stories, each of which checks one promise of docs/production/high-availability.md."""
 
 import doctest
 import os

@@ -20,7 +20,7 @@ struct LSP: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lsp",
         abstract: "Run the language server on standard input and output.",
-        discussion: "Editors start this command. See docs/editors.md for the setup."
+        discussion: "Editors start this command. See docs/write-runbooks/editors.md for the setup."
     )
 
     @Flag(help: "Ignored. Some editors pass it.")
