@@ -40,6 +40,7 @@ import Testing
             )
             if isFirstRelease {
                 binding.digestVersion = nil
+                binding.ruleVersion = nil
             }
             self.machine = RunMachine(binding: binding)
             for case .act(let action) in try self.send(.started(at: ApprovalDigestTests.now)) {

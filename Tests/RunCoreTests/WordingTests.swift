@@ -25,6 +25,7 @@ import Testing
         var binding = try Transcript(runbook).binding
         if isFirstRelease {
             binding.digestVersion = nil
+            binding.ruleVersion = nil
         }
         var run = Transcript(binding: binding)
         try run.start()

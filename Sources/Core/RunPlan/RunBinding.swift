@@ -14,6 +14,14 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case structured = 2
     }
 
+    /// A revision of the state machine's decisions.
+    ///
+    /// A journal holds events and not decisions, so a run replays correctly only under the rules that it started with.
+    package enum RuleVersion: Int, Hashable, Sendable, Codable {
+        /// A success needs an observation, and damaged data is unknown.
+        case second = 2
+    }
+
     package var run: RunID
     package var plan: Plan
     package var parameters: [String: Fact]
@@ -27,6 +35,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var requesterMayApprove: Bool
     /// The formula for this run's approval digests; `nil` in runs that the first release started.
     package var digestVersion: DigestVersion?
+    /// The rules that decide this run; `nil` in runs that version 0.1.0 started.
+    package var ruleVersion: RuleVersion?
 
     package init(
         run: RunID,
@@ -45,6 +55,12 @@ package struct RunBinding: Hashable, Sendable, Codable {
         self.requestedBy = requestedBy
         self.requesterMayApprove = requesterMayApprove
         self.digestVersion = .structured
+        self.ruleVersion = .second
+    }
+
+    /// Whether version 0.1.0 started the run, which then keeps the decisions of that version.
+    package var followsFirstRules: Bool {
+        self.ruleVersion == nil
     }
 
     /// `sha256:…` of the canonical JSON.
@@ -61,7 +77,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             inventory: self.inventory,
             requestedBy: self.requestedBy,
             requesterMayApprove: self.requesterMayApprove,
-            digestVersion: self.digestVersion
+            digestVersion: self.digestVersion,
+            ruleVersion: self.ruleVersion
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -87,6 +104,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let requestedBy: PersonName
         let requesterMayApprove: Bool
         let digestVersion: DigestVersion?
+        let ruleVersion: RuleVersion?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -96,6 +114,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case requestedBy = "requestedBy"
             case requesterMayApprove = "requesterMayApprove"
             case digestVersion = "digestVersion"
+            case ruleVersion = "ruleVersion"
         }
     }
 
@@ -117,6 +136,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case requestedBy = "requestedBy"
         case requesterMayApprove = "requesterMayApprove"
         case digestVersion = "digestVersion"
+        case ruleVersion = "ruleVersion"
     }
 }
 
