@@ -44,7 +44,7 @@ steps:
         timeout: 1m
 
   - id: announce
-    notify: { channels: [oncall], message: "All members of ${{ cluster.name }} are serving again after ${{ run.elapsed }}" }
+    notify: { channels: [oncall], message: "The started members of ${{ cluster.name }} are serving again after ${{ run.elapsed }}" }
   - id: done
     finish: { outcome: succeeded }
 

@@ -72,12 +72,12 @@ cases:
 
   - case: a job without the limit is cancelled
     outputs: { launch: { limit: "" } }
-    expect: { outcome: escalated, reason: ignored the limit, avoids: [follow], notices: [{ says: was cancelled }] }
+    expect: { outcome: escalated, reason: ignored the limit, avoids: [follow], notices: [{ says: is being cancelled }] }
 
   - case: a job that takes too long is cancelled
     parameters: { timeout: 1m }
     table:
-      - { row: AWX accepts, expect: { notices: [..., { says: was cancelled }] } }
+      - { row: AWX accepts, expect: { notices: [..., { says: is being cancelled }] } }
       - row: AWX refuses
         answers: [{ http: /api/v2/jobs/42/cancel/, status: 403 }]
         expect: { notices: [..., { says: may still be running }] }

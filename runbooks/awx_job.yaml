@@ -188,4 +188,4 @@ finally:
       severity: critical
       message: >-
         AWX job ${{ steps.launch.outputs.job }}, with the limit '${{ steps.launch.outputs.limit }}' for ${{ parameters.nodes }},
-        ${{ steps.cancel_job.succeeded ? 'was cancelled or had ended. Its hosts may be partly changed.' : 'could not be cancelled and may still be running: ' + run.reason }}
+        ${{ steps.cancel_job.succeeded ? 'is being cancelled or had ended. Its hosts may be partly changed.' : 'could not be cancelled and may still be running: ' + run.reason }}

@@ -3,7 +3,7 @@
 # Makes the repaired Kafka cluster the primary again, with built-in actions. multi_dc_failback runs these steps if the
 # configuration has two clusters and a coordinator.
 #
-# A failback is a planned change, so it loses nothing: the secondary is fenced, and its last record is copied, before the
+# A failback is a planned change, so it loses nothing of the mirrored topics: the secondary is fenced, and their last record is copied, before the
 # primary is opened to clients. The lock is checked before each action. Until the primary is opened, 'finally' rolls
 # back a run that stops; after that it reports what is left to do.
 #
@@ -93,7 +93,8 @@ steps:
       message: |
         ${{ parameters.primary }} is repaired and still fenced. Copy the new records of ${{ parameters.secondary }} back to it?
         This may take up to ${{ parameters.copy_time }} and does not affect clients. You will be asked again before they are moved.
-        No record will be lost without another approval. Producers will then be paused until the last record is copied, for up to ${{ parameters.drain_time }}.
+        No record of a mirrored topic will be lost without another approval; other topics are neither copied nor checked.
+        Producers will then be paused until the last record is copied, for up to ${{ parameters.drain_time }}.
       from: [role:on_call, role:eng_vp]
       needed: 2
       timeout: 2h
@@ -138,7 +139,7 @@ steps:
     title: Pause the producers now?
     approve:
       message: |
-        ${{ parameters.primary }} has caught up. To copy the last records, producers must be paused for up to ${{ parameters.drain_time }}.
+        ${{ parameters.primary }} has caught up on ${{ steps.catch_up.results[0].topics }} mirrored topics. To copy the last records, producers must be paused for up to ${{ parameters.drain_time }}.
         If that is not enough, the role cto has 5 more minutes to decide.
         Consumers and producers then move to the primary, where consumers may read some records again.
         ${{ steps.ask_eng_vp.succeeded ? 'Consumers move in stages, which extends the pause. ' : '' }}Pause the producers now?
@@ -178,7 +179,7 @@ steps:
     timeout: parameters.drain_time
     if_failed: is_loss_known
     next: lock_for_mirror
-  # The secondary is fenced, so this number cannot grow.
+  # The secondary is fenced, so this number cannot grow. It covers only the topics that have a copy.
   - id: is_loss_known
     choose:
       - when: steps.drain.results.exists(r, r.state == 'current' && r.lag_records > 0)
@@ -190,7 +191,8 @@ steps:
     approve:
       message: |
         ${{ parameters.secondary }} is fenced, but its last records were not copied within ${{ parameters.drain_time }}. No cluster gets writes now.
-        Fail back to ${{ parameters.primary }} now, and lose at most ${{ steps.drain.results[0].lag_records }} records? A refusal removes the fence.
+        Fail back to ${{ parameters.primary }} now, and lose ${{ steps.drain.results[0].lag_records }} records of the mirrored topics, and every topic that is not mirrored?
+        A refusal removes the fence.
       from: [role:cto]
       timeout: 5m
       on_timeout: refused
@@ -351,7 +353,7 @@ finally:
     notify:
       channels: [oncall]
       severity: warning
-      message: The failback was rolled back. ${{ parameters.secondary }} is not fenced, copying back has stopped, and the lock is free.
+      message: The failback was rolled back. ${{ parameters.secondary }} is not fenced, the mirror back was told to stop, and the lock is free.
   - id: over
     finish: { outcome: succeeded }
 

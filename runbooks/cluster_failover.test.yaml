@@ -35,8 +35,17 @@ given:
     - { mirror: east, state: stalled, records_per_second: 0 }
 
 cases:
-  - case: nothing was written before the isolation, so the role on_call approves
-    expect: { outcome: succeeded, path: [..., ask_on_call, ..., done, ...], ends_after: 5m }
+  - case: the loss of an isolated primary is unknown, so the role cto approves
+    table:
+      - { row: the mirror copied nothing lately }
+      - { row: heartbeats are current, answers: [{ mirror: east, from: 1s, state: current, records_per_second: 0 }] }
+      - { row: the site tolerates any loss and knows its peak rate, settings: { tolerated_loss: 1000000000, peak_write_rate: 1 } }
+      - { row: the mirror is dead, answers: [{ mirror: east, from: 1s, state: stopped }] }
+    expect:
+      outcome: succeeded
+      path: [..., ask_cto, ..., done, ...]
+      avoids: [ask_on_call, ask_eng_vp]
+      ends_after: 5m
 
   - case: the trigger starts it after five minutes, and the run does not wait again
     start: on_trigger
@@ -50,67 +59,72 @@ cases:
     until: 30m
     expect: { outcome: not_started }
 
+  # With these settings, the limit is the 20 records behind plus 1 for each second until the fence.
   - case: a fence that comes too late for the approved loss needs another approval
     people: { ada: { after: 6m }, cleo: { after: 6m } }
+    settings: { peak_write_rate: 1 }
     table:
       - row: the loss is still tolerated
+        settings: { tolerated_loss: 1000 }
+        answers: &compared [{ mirror: east, from: 1s, state: current, lag_records: 20 }]
         expect: { path: [..., ask_on_call, ..., ask_on_call_again, lock_for_mirror, ...] }
       - row: the loss is no longer tolerated
-        settings: { tolerated_loss: 620 }
-        answers: [{ mirror: east, from: 1s, state: stalled, heartbeat_age_seconds: 10, records_per_second: 1 }]
+        settings: { tolerated_loss: 320 }
+        answers: *compared
         expect: { path: [..., ask_on_call, ..., ask_cto_again, lock_for_mirror, ...] }
       - row: the loss is unknown
-        answers: [{ mirror: east, from: 1s, state: stopped }]
+        settings: { tolerated_loss: 1000 }
         expect: { path: [..., ask_cto, ..., ask_cto_again, lock_for_mirror, ...] }
     expect: { outcome: succeeded }
 
   - case: a larger loss that is not approved is rolled back
-    settings: { fence_within: 30s, tolerated_loss: 80 }
+    settings: { fence_within: 30s, tolerated_loss: 50, peak_write_rate: 1 }
     answers: [{ ssh: [is-fenced, east], from: 453s, exit_status: 1 }]
     table:
       - row: cleo denies
         people: { cleo: { answer: deny } }
-        answers: [{ mirror: east, from: 1s, state: stalled, heartbeat_age_seconds: 10, records_per_second: 1 }]
+        answers: *compared
         expect: { path: [..., ask_cto_again, no_failover, ...] }
       - row: cleo does not answer
         people: { cleo: { answer: never } }
-        answers: [{ mirror: east, from: 1s, state: stalled, heartbeat_age_seconds: 10, records_per_second: 1 }]
+        answers: *compared
         expect: { path: [..., ask_cto_again, no_failover, ...] }
       - row: ada denies
         people: { ada: { answer: deny } }
-        answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 0, consumer_lag_seconds: 3601 }]
+        settings: { tolerated_loss: 1000 }
+        answers: &lagging [{ mirror: east, from: 1s, state: current, lag_records: 20, consumer_lag_seconds: 3601 }]
         expect: { path: [..., ask_on_call_again, no_failover, ...] }
       - row: ada does not answer
         people: { ada: { answer: never } }
-        answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 0, consumer_lag_seconds: 3601 }]
+        settings: { tolerated_loss: 1000 }
+        answers: *lagging
         expect: { path: [..., ask_on_call_again, no_failover, ...] }
     expect: { outcome: escalated, avoids: [stop_mirroring], notices: [..., was rolled back] }
 
   - case: the decision matrix chooses the approver
     table:
-      - row: records would be lost
-        answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 1 }]
-        expect: { path: [..., ask_cto, ...] }
-      - row: the loss is tolerated
-        settings: { tolerated_loss: 620 }
-        answers: [{ mirror: east, from: 1s, state: stalled, heartbeat_age_seconds: 10, records_per_second: 1 }]
-        expect: { path: [..., ask_on_call, ...] }
+      - row: the measured limit is tolerated
+        settings: { tolerated_loss: 320, peak_write_rate: 1 }
+        answers: *compared
+        expect: { path: [..., ask_on_call, ...], avoids: [ask_cto] }
       - row: the loss may exceed the tolerance before the fence
-        settings: { tolerated_loss: 619 }
-        answers: [{ mirror: east, from: 1s, state: stalled, heartbeat_age_seconds: 10, records_per_second: 1 }]
+        settings: { tolerated_loss: 319, peak_write_rate: 1 }
+        answers: *compared
         expect: { path: [..., ask_cto, ...] }
-      - row: an idle primary may still get writes at the site's peak rate
-        settings: { peak_write_rate: 1 }
+      - row: a measured lag is no limit without the peak rate
+        settings: { tolerated_loss: 320 }
+        answers: *compared
         expect: { path: [..., ask_cto, ...] }
       - row: a loss takes precedence over the consumer lag
         answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 1, consumer_lag_seconds: 3601 }]
         expect: { path: [..., ask_cto, ...], avoids: [ask_eng_vp], ends_within: 15m }
-      - row: a dead mirror does not mean no loss
-        answers: [{ mirror: east, from: 1s, state: stopped, records_per_second: 0 }]
-        expect: { path: [..., ask_cto, ...] }
-      - row: consumers are more than an hour behind
-        answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 0, consumer_lag_seconds: 3601 }]
-        expect: { path: [..., ask_eng_vp, ..., "switch_clients[3]/write_key", ...], ends_after: 25m }
+      - row: consumers are more than an hour behind, and the limit is tolerated
+        settings: { tolerated_loss: 320, peak_write_rate: 1 }
+        answers: *lagging
+        expect: { path: [..., ask_eng_vp, ..., "switch_clients[3]/write_key", ...], avoids: [ask_cto], ends_after: 25m }
+      - row: consumers are more than an hour behind, and the loss is unknown
+        answers: &idle [{ mirror: east, from: 1s, state: stalled, records_per_second: 0, consumer_lag_seconds: 3601 }]
+        expect: { path: [..., ask_cto, ..., ask_eng_vp, ..., "switch_clients[3]/write_key", ...], ends_after: 25m }
       - row: topics keep their names
         settings: { mirror_policy: identity }
         expect: { path: [..., assess_identity, name_result, ...] }
@@ -168,25 +182,27 @@ cases:
         expect: { path: [..., not_assessed, ...] }
       - row: ada denies
         people: { ada: { answer: deny } }
+        settings: { tolerated_loss: 320, peak_write_rate: 1 }
+        answers: *compared
         expect: { path: [..., ask_on_call, no_failover, ...] }
       - row: ada does not answer
         people: { ada: { answer: never } }
+        settings: { tolerated_loss: 320, peak_write_rate: 1 }
+        answers: *compared
         expect: { path: [..., ask_on_call, no_failover, ...] }
       - row: cleo denies
         people: { cleo: { answer: deny } }
-        answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 1 }]
         expect: { path: [..., ask_cto, no_failover, ...] }
       - row: cleo does not answer
         people: { cleo: { answer: never } }
-        answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 1 }]
         expect: { path: [..., ask_cto, no_failover, ...] }
       - row: vera denies
         people: { vera: { answer: deny } }
-        answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 0, consumer_lag_seconds: 3601 }]
+        answers: *idle
         expect: { path: [..., ask_eng_vp, no_failover, ...] }
       - row: vera does not answer
         people: { vera: { answer: never } }
-        answers: [{ mirror: east, from: 1s, state: stalled, records_per_second: 0, consumer_lag_seconds: 3601 }]
+        answers: *idle
         expect: { path: [..., ask_eng_vp, no_failover, ...] }
       - row: the lock cannot be taken
         answers: [{ http: /v3/kv/range, from: 441s, status: 503 }]
@@ -267,7 +283,8 @@ cannot_be_walked:
   - { step: is_it_confirmed, on: if_unknown, because: the outcome of a step is always known }
   - { step: still_isolated, on: if_unknown, because: the outcome of a step is always known }
   - { step: how_far, on: if_unknown, because: the outcome of a step is always known }
-  - { step: is_loss_approved, on: if_unknown, because: a scenario cannot give a mirror whose state is known and whose rate is not }
+  - { step: is_loss_approved, on: if_unknown, because: it reads only values that the run has computed }
+  - { step: is_it_gradual, on: if_unknown, because: a scenario cannot give a mirror whose state is known and whose rate is not }
   - { step: is_it_serving, on: if_unknown, because: a broker without a problem always says whether it serves }
   - { step: assess, on: refused, because: a cluster without brokers is refused before the run starts }
   - { step: assess_identity, on: refused, because: a cluster without brokers is refused before the run starts }

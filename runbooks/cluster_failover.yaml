@@ -6,11 +6,11 @@
 # Findings and actions:
 # - The primary is reachable: check every precondition, and report what a failover would lose and how long it would take.
 # - Isolated for less than 5 minutes: only monitor.
-# - Isolated for 5 minutes: fail over, with the approval of the role on_call.
-# - Records would also be lost, or that is unknown: fail over at once, with the approval of the role cto.
-# - Consumers are also 1 hour behind: fail over and move them in stages, with the approval of the role eng_vp.
+# - Isolated for 5 minutes: fail over at once. The loss is unknown, so the role cto must approve.
+# - The loss has a measured limit that is tolerated: the role on_call approves instead.
+# - Consumers are 1 hour behind, and little is at risk: move them in stages, with the approval of the role eng_vp.
 #
-# The approver accepts a limit for the loss. If the fence comes too late for that limit, the run asks again.
+# If the fence comes later than the question allowed for, the run asks again.
 #
 # Nothing changes before the approval. The lock is checked before each action. Until the secondary is opened to clients,
 # 'finally' rolls back a run that stops; after that it reports what is left to do.
@@ -38,7 +38,7 @@ settings:
   secondary_alias: { type: string, default: "", description: MirrorMaker's alias of the secondary; by default the parameter secondary }
   mirror_policy: { type: enum, values: [default, identity], default: default, description: MirrorMaker's replication policy }
   mirror_stale_after: { type: duration, default: 60s, description: The age at which a heartbeat of MirrorMaker is too old }
-  tolerated_loss: { type: int, default: 0, description: The most records at risk for which the role cto need not approve }
+  tolerated_loss: { type: int, default: 0, description: The largest measured limit of lost records for which the role cto need not approve }
   peak_write_rate: { type: int, default: 0, description: The most records per second that clients can write; 0 if unknown }
   tolerated_lag: { type: duration, default: 1h, description: The largest consumer lag at which all consumers move at once }
   fence_within: { type: duration, default: 5m, description: The time from the question to the fence that the approved loss covers }
@@ -136,8 +136,10 @@ steps:
     set:
       assessed_at: run.elapsed
       is_check_only: steps.witnesses_work.outcome != ''
-      serving_broker: >-
-        steps.witnesses_work.outcome == '' ? '' : steps.probe_primary.results.filter(r, r.problem == '' && r.serving)[0].target.name
+      # The primary may answer Selfheal again by now. Comparing with it gives a limit only if the peak rate is known.
+      source_broker: >-
+        steps.witnesses_work.outcome != '' ? steps.probe_primary.results.filter(r, r.problem == '' && r.serving)[0].target.name
+        : settings.peak_write_rate > 0 ? primary_brokers[0].name : ''
       known_problems: >-
         (steps.witnesses_work.outcome == '' ? [] : witness_problems) + (steps.readiness.succeeded ? [] : [run.reason])
   - id: assess
@@ -147,8 +149,8 @@ steps:
       targets: secondary_brokers.slice(0, 1)
       mirror:
         source_alias: ${{ primary_alias }}
-        target_alias: "${{ is_check_only ? secondary_alias : '' }}"
-        source_broker: ${{ serving_broker }}
+        target_alias: "${{ source_broker != '' ? secondary_alias : '' }}"
+        source_broker: ${{ source_broker }}
         stale_after: ${{ settings.mirror_stale_after }}
     timeout: 1m
   - id: assess_identity
@@ -158,8 +160,8 @@ steps:
       targets: secondary_brokers.slice(0, 1)
       mirror:
         source_alias: ${{ primary_alias }}
-        target_alias: "${{ is_check_only ? secondary_alias : '' }}"
-        source_broker: ${{ serving_broker }}
+        target_alias: "${{ source_broker != '' ? secondary_alias : '' }}"
+        source_broker: ${{ source_broker }}
         stale_after: ${{ settings.mirror_stale_after }}
         policy: identity
     timeout: 1m
@@ -167,8 +169,6 @@ steps:
     set: { found: "settings.mirror_policy == 'default' ? steps.assess.results[0] : steps.assess_identity.results[0]" }
   - id: judge
     set:
-      # A mirror that has stopped says nothing about the records that were written since.
-      is_measured: found.state in ['current', 'stalled']
       problems: >-
         known_problems
         + (found.state == 'absent' ? ['nothing is mirrored from the alias ' + primary_alias + '; check settings.primary_alias']
@@ -196,8 +196,10 @@ steps:
       outcome: not_needed
       message: >-
         ${{ parameters.primary }} is serving, and ${{ parameters.secondary }} is ready to take over.
-        Data loss if it failed now: ${{ found.lag_records }} records, or the last ${{ found.lag_seconds }} s of writes.
-        Consumer groups with translated offsets: ${{ found.groups }}, at most ${{ found.consumer_lag_seconds }} s behind.
+        Data loss if it failed now: ${{ found.lag_records }} records, or the last ${{ found.lag_seconds }} s of writes, in the
+        ${{ found.topics }} mirrored topics, and every topic that is not mirrored. The loss cannot be measured once
+        ${{ parameters.primary }} has failed, so the role cto must then approve.
+        Consumer groups with translated offsets: ${{ found.groups }}; the slowest is ${{ found.consumer_lag_seconds }} s behind.
         Expected time without writes: ${{ parameters.detection_threshold + assessment_time + action_time }}, plus the time
         that two approvals take. That is ${{ parameters.detection_threshold }} to detect the failure, ${{ assessment_time }} to
         assess it (these checks, which took ${{ check_time }}, and 20s of timeouts), and ${{ action_time }} for the actions
@@ -205,37 +207,45 @@ steps:
         adds ${{ parameters.share_pause + parameters.share_pause }}. Not checked: writing offsets and the canary record.
 
   # ── 4. Ask for approval. A timeout counts as a refusal. ──
-  # Clients may still reach the primary, so the loss grows until the fence. Their rate cannot be measured any more, so the
-  # limit allows for twice the last one, or for the site's peak rate.
+  # The secondary alone cannot limit the loss: a topic can be any distance behind while heartbeats arrive. A limit needs
+  # a comparison with the primary, and the site's peak rate for the writes until the fence.
   - id: describe
-    set:
-      rate_limit: math.greatest(int(math.ceil(found.records_per_second * 2.0)), settings.peak_write_rate)
-      window: found.heartbeat_age_seconds + settings.fence_within.getSeconds()
-      lost_writes: "'Writes after ' + string(found.last_heartbeat) + ' will be lost'"
-      extra_seconds: found.worst_case_seconds - found.heartbeat_age_seconds
+    set: { records_behind: "-1" }          # not measured
+  - id: is_loss_limited
+    choose:
+      - when: settings.peak_write_rate > 0 && found.lag_records >= 0
+        next: note_lag
+      - otherwise: describe_loss
+      - if_unknown: describe_loss
+  - id: note_lag
+    set: { records_behind: found.lag_records }
   - id: describe_loss
     set:
-      amount: "is_measured ? 'at most ' + string(rate_limit * window) : 'an unknown number of'"
-      assumption: >-
-        is_measured ? 'The number holds while clients write at most ' + string(rate_limit) + ' records per second; the last '
-        + 'measured rate was ' + string(int(math.ceil(found.records_per_second))) + '.' : 'The mirror is not running.'
+      is_measured: records_behind >= 0
+      limit: records_behind + settings.peak_write_rate * settings.fence_within.getSeconds()
+      scope: >-
+        records_behind >= 0
+        ? ' of the mirrored topics (while clients keep to the peak of ' + string(settings.peak_write_rate) + ' records per second)'
+        : ', including older ones of any topic that was behind'
+  - id: describe_amount
+    set: { amount: "(is_measured ? 'at most ' + string(limit) : 'an unknown number of') + ' records' + scope" }
   - id: decide
     title: Choose the approver
     choose:
-      - when: "!is_measured || rate_limit * window > settings.tolerated_loss"
+      - when: "!is_measured || limit > settings.tolerated_loss"
         next: ask_cto
       - when: found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
         next: ask_eng_vp
       - otherwise: ask_on_call
-      - if_unknown: ask_cto                # an unknown loss counts as a loss
+      - if_unknown: ask_cto
 
   - id: ask_on_call
     title: Fail over to the secondary?
     approve:
       message: |
         ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
-        ${{ lost_writes }}: at most ${{ window }} s, and ${{ amount }} records.
-        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        The failover loses ${{ amount }}, and every topic that is not mirrored.
+        The mirror is ${{ found.state }}, and the last heartbeat that it copied is from ${{ found.last_heartbeat }}.
         The run asks again if the fence is not in place within ${{ settings.fence_within }} of this question.
         Fence the primary and fail over to ${{ parameters.secondary }}? This cannot be undone; returning needs a failback.
       from: [role:on_call]
@@ -249,24 +259,32 @@ steps:
     approve:
       message: |
         ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
-        ${{ lost_writes }}: at most ${{ window }} s, and ${{ amount }} records.
-        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        The failover loses ${{ amount }}, and every topic that is not mirrored.
+        The mirror is ${{ found.state }}, and the last heartbeat that it copied is from ${{ found.last_heartbeat }}.
         The run asks again if the fence is not in place within ${{ settings.fence_within }} of this question.
-        Consumers are ${{ found.consumer_lag_seconds }} s behind, and will all move at once.
+        Consumers are ${{ found.consumer_lag_seconds }} s behind. They all move at once, unless the role eng_vp is asked next.
         Fence the primary and fail over to ${{ parameters.secondary }} now, without those records?
       from: [role:cto]
       timeout: 15m
       on_timeout: refused
       channels: [oncall]
     if_failed: no_failover
-    next: take_lock
+  # The estimate decides only how the consumers move. It is not a limit, so no question shows it.
+  - id: is_it_gradual
+    choose:
+      - when: >-
+          !is_measured && found.records_per_second * double(found.heartbeat_age_seconds) <= double(settings.tolerated_loss)
+          && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
+        next: ask_eng_vp
+      - otherwise: take_lock
+      - if_unknown: take_lock
   - id: ask_eng_vp
     title: Fail over to the secondary and move its consumers in stages?
     approve:
       message: |
         ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
-        ${{ lost_writes }}: at most ${{ window }} s, and ${{ amount }} records.
-        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        The failover loses ${{ amount }}, and every topic that is not mirrored.
+        The mirror is ${{ found.state }}, and the last heartbeat that it copied is from ${{ found.last_heartbeat }}.
         The run asks again if the fence is not in place within ${{ settings.fence_within }} of this question.
         Consumers are ${{ found.consumer_lag_seconds }} s behind, and moving them all at once would overload ${{ parameters.secondary }}.
         Fence the primary and move them in three stages, ${{ parameters.share_pause }} apart?
@@ -314,14 +332,14 @@ steps:
   - id: time_fence
     set: { fence_seconds: "((run.elapsed - assessed_at) + duration('999ms')).getSeconds()" }
   - id: measure_loss
-    set: { final_window: found.heartbeat_age_seconds + fence_seconds }
+    set: { final_limit: records_behind + settings.peak_write_rate * fence_seconds }
   - id: describe_final_loss
-    set: { final_amount: "is_measured ? 'at most ' + string(rate_limit * final_window) : 'an unknown number of'" }
+    set: { final_amount: "(is_measured ? 'at most ' + string(final_limit) : 'an unknown number of') + ' records' + scope" }
   - id: is_loss_approved
     choose:
       - when: fence_seconds <= settings.fence_within.getSeconds()
         next: lock_for_mirror
-      - when: is_measured && rate_limit * final_window <= settings.tolerated_loss
+      - when: is_measured && final_limit <= settings.tolerated_loss
         next: ask_on_call_again
       - otherwise: ask_cto_again
       - if_unknown: ask_cto_again
@@ -330,8 +348,8 @@ steps:
     approve:
       message: |
         ${{ parameters.primary }} was fenced later than the approval allowed for. No cluster gets writes now.
-        ${{ lost_writes }}: at most ${{ final_window }} s, and ${{ final_amount }} records.
-        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        The failover loses ${{ final_amount }}, and every topic that is not mirrored.
+        The mirror is ${{ found.state }}, and the last heartbeat that it copied is from ${{ found.last_heartbeat }}.
         Continue the failover to ${{ parameters.secondary }}? A refusal removes the fence.
       from: [role:on_call]
       timeout: 15m
@@ -344,8 +362,8 @@ steps:
     approve:
       message: |
         ${{ parameters.primary }} was fenced later than the approval allowed for. No cluster gets writes now.
-        ${{ lost_writes }}: at most ${{ final_window }} s, and ${{ final_amount }} records.
-        ${{ assumption }} A partition that lagged may lose ${{ extra_seconds }} s more.
+        The failover loses ${{ final_amount }}, and every topic that is not mirrored.
+        The mirror is ${{ found.state }}, and the last heartbeat that it copied is from ${{ found.last_heartbeat }}.
         Continue the failover to ${{ parameters.secondary }}? A refusal removes the fence.
       from: [role:cto]
       timeout: 15m
@@ -450,8 +468,8 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ parameters.secondary }} has taken over after ${{ run.elapsed }}. ${{ parameters.primary }} stays fenced, and
-        must not be unfenced without a failback.
+        ${{ parameters.secondary }} has taken over after ${{ run.elapsed }}: it accepted a test record, and the clients were
+        pointed at it. Check that they use it. ${{ parameters.primary }} stays fenced, and must not be unfenced without a failback.
   - id: done
     finish: { outcome: succeeded }
 
@@ -526,7 +544,9 @@ finally:
     notify:
       channels: [oncall]
       severity: warning
-      message: The failover was rolled back. ${{ parameters.primary }} is not fenced, its mirror is running, and the lock is free.
+      message: >-
+        The failover was rolled back. ${{ parameters.primary }} is not fenced, and the lock is free.
+        ${{ steps.mirror_again.succeeded ? 'The mirror was told to start again; check that it copies.' : 'The mirror was not changed.' }}
   - id: over
     finish: { outcome: succeeded }
 

@@ -145,7 +145,7 @@ steps:
     if_in_doubt: not_done
 
   - id: done
-    finish: { outcome: succeeded, message: "${{ parameters.share }}% of the ${{ parameters.clients }} use ${{ parameters.datacenter }}" }
+    finish: { outcome: succeeded, message: "${{ parameters.share }}% of the ${{ parameters.clients }} were pointed at ${{ parameters.datacenter }}" }
   - id: ready
     finish: { outcome: succeeded, message: "the ${{ parameters.clients }} can be switched" }
   - id: by_key

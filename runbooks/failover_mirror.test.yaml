@@ -32,7 +32,25 @@ cases:
     answers: [{ http: /connectors/source/status, body: '{"connector": {"state": "RUNNING"}, "tasks": [{"state": "RUNNING"}]}' }]
     table:
       - { row: ready, parameters: { action: ready }, expect: { outcome: succeeded, commands: [] } }
-      - { row: start, parameters: { action: start }, expect: { outcome: succeeded } }
+      - { row: start, parameters: { action: start }, expect: { outcome: succeeded, reason: is started } }
+      - row: it runs without a task
+        parameters: { action: start }
+        answers: [{ http: /connectors/source/status, from: 1s, body: &idle '{"connector": {"state": "RUNNING"}, "tasks": []}' }]
+        expect: { outcome: failed, reason: may not be running }
+      - row: its task fails soon after the start
+        parameters: { action: start }
+        answers: [{ http: /connectors/source/status, from: 12s, body: '{"connector": {"state": "RUNNING"}, "tasks": [{"state": "FAILED"}]}' }]
+        expect: { outcome: failed, reason: may not be running }
+      - row: the checkpoint connector has no group to follow
+        cluster: { nodes: { mirror1: { roles: mirror, labels: { connect_url: "http://connect:8083", connectors: "source,checkpoint" } } } }
+        parameters: { action: start }
+        answers: [{ http: /connectors/checkpoint/status, body: *idle }]
+        expect: { outcome: succeeded }
+      - row: a checkpoint connector alone copies nothing
+        cluster: { nodes: { mirror1: { roles: mirror, labels: { connect_url: "http://connect:8083", connectors: checkpoint } } } }
+        parameters: { action: start }
+        answers: [{ http: /connectors/checkpoint/status, body: *idle }]
+        expect: { outcome: failed }
       - row: stop
         answers: [{ http: /connectors/source/status, from: 20s, body: '{"connector": {"state": "STOPPED"}, "tasks": []}' }]
         expect: { outcome: succeeded, ends_after: 9s }

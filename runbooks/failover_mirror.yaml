@@ -38,6 +38,9 @@ steps:
         : mirrors.filter(n, 'connect_url' in n.labels
         && !n.labels.?connectors.orValue('').split(',').all(name, name.trim().matches(r'^\w[\w.>-]*$')))
         .map(n, n.name + ' needs the label connectors, with names of letters, digits and _.-> that are separated by commas').join('; ')
+  # MirrorMaker's checkpoint connector has no task while there is no consumer group.
+  - id: find_checkpoints
+    set: { checkpoints: "connectors.filter(c, c.matches('(?i)checkpoint[^/]*$'))" }
   - id: is_valid
     choose:
       - when: mistake == ''
@@ -66,14 +69,23 @@ steps:
         retry: { attempts: 6, backoff: exponential, initial: 500ms }   # Connect answers 409 while it rebalances
       # Connect accepts the request before its tasks have changed.
       - id: connector_follows
-        when: parameters.action != 'ready'
+        when: parameters.action == 'stop'
+        wait:
+          http: { url: "${{ connector }}/status" }
+          until: result.status == 200 && result.json.connector.state == 'STOPPED' && size(result.json.tasks) == 0
+          every: 1s
+        timeout: 2m
+      # A resumed connector is RUNNING before it has tasks, and a new task is RUNNING until its first error.
+      - id: tasks_run
+        when: parameters.action == 'start'
         wait:
           http: { url: "${{ connector }}/status" }
           until: >-
-            result.status == 200 && (parameters.action == 'stop'
-            ? result.json.connector.state == 'STOPPED' && size(result.json.tasks) == 0
-            : result.json.connector.state == 'RUNNING' && result.json.tasks.all(t, t.state == 'RUNNING'))
+            result.status == 200 && result.json.connector.state == 'RUNNING'
+            && (size(result.json.tasks) > 0 || (connector in checkpoints && checkpoints != connectors))
+            && result.json.tasks.all(t, t.state == 'RUNNING')
           every: 1s
+          consecutive: 5
         timeout: 2m
     if_failed: not_done
 
@@ -100,7 +112,9 @@ steps:
       outcome: succeeded
       message: >-
         the mirror into ${{ parameters.datacenter }}
-        ${{ {'ready': 'can be controlled', 'stop': 'is stopped', 'start': 'is started'}[parameters.action] }}
+        ${{ parameters.action == 'ready' ? 'can be controlled'
+        : size(hosts) > 0 ? 'was told to ' + parameters.action + ', and the command of its service succeeded'
+        : parameters.action == 'stop' ? 'is stopped' : 'is started' }}
   - id: not_done
     finish:
       outcome: failed

@@ -193,7 +193,7 @@ cases:
     expect:
       outcome: escalated
       commands: [..., { control1: /opt/failover/unfence us-west-2 }]
-      notices: [..., { severity: critical, says: Producers are writing to us-west-2 }]
+      notices: [..., { severity: critical, says: us-west-2 accepts writes again }]
 
   - case: the rollback does not work either
     answers: [{ ssh: [caught-up, us-east-1], from: 13m20s, exit_status: 1 }]

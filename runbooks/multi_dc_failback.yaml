@@ -396,7 +396,7 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        The failback was rolled back: ${{ run.reason }}. Producers are writing to ${{ parameters.secondary }} again, and
+        The failback was rolled back: ${{ run.reason }}. ${{ parameters.secondary }} accepts writes again, and
         nothing was written to ${{ parameters.primary }}. The lock is still held and other automation is still
         suspended; release both after you have found the cause.
   - id: stop_as_before

@@ -201,7 +201,8 @@ steps:
     title: Fail over to the secondary?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}), and all of its records are mirrored.
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
+        The program would-lose reports that its records were mirrored. Any write that it accepts between that check and the fence is lost.
         Fence it and fail over to ${{ parameters.secondary }}? This cannot be undone; returning needs a failback.
       from: [role:on_call]
       needed: 1
@@ -534,8 +535,9 @@ finally:
       channels: [oncall]
       severity: warning
       message: >-
-        ${{ parameters.secondary }} was not promoted, and everything was rolled back: ${{ parameters.primary }} is not
-        fenced, its mirror is running, the lock is free, and other automation has resumed.
+        ${{ parameters.secondary }} was not promoted, and everything was rolled back: each command to unfence
+        ${{ parameters.primary }}, start its mirror, free the lock and resume other automation succeeded or was not needed.
+        Check that ${{ parameters.primary }} accepts writes and is mirrored.
   - id: over
     finish: { outcome: succeeded }
 

@@ -61,7 +61,7 @@ import Testing
         #expect(result.outcome == .escalated)
         #expect(result.commands.last == "control1: /opt/failover/unfence us-west-2")
         #expect(!result.commands.contains { $0.contains("/promote ") || $0.contains("unfence us-east-1") })
-        #expect(try result.entry(.notice, "Producers are writing to us-west-2").step == "went_back")
+        #expect(try result.entry(.notice, "us-west-2 accepts writes again").step == "went_back")
     }
 
     @Test func `a primary that takes writes is not copied over`() throws {

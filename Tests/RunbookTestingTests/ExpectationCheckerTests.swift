@@ -33,7 +33,7 @@ import Testing
         "path: [look, ...]",
         "avoids: [hand_over, not_needed]", "commands: [{ zk3: start zookeeper }]",
         "commands: [..., \"zk3: start zookeeper\"]",
-        "notices: [{ to: oncall, severity: info, says: serving again }]", "notices: [All members of practice]",
+        "notices: [{ to: oncall, severity: info, says: serving again }]", "notices: [The started members of practice]",
         "ends_within: 3m", "ends_after: 2m", "outcome: succeeded, reason: ''",
     ])
     func `a correct expectation passes`(expectation: String) throws {
@@ -54,7 +54,7 @@ import Testing
         ("commands: []", "commands: unexpected 'zk3: start zookeeper'"),
         ("commands: [{ zk2: start zookeeper }, ...]", "commands: expected the command 'zk2: start zookeeper'"),
         ("commands: [{ zk3: restart zookeeper }]", "commands: expected the command 'zk3: restart zookeeper'"),
-        ("notices: []", "notices: unexpected 'info to oncall: All members of practice are serving again"),
+        ("notices: []", "notices: unexpected 'info to oncall: The started members of practice are serving again"),
         ("notices: [{ severity: critical }]", "notices: expected the notice 'critical'"),
         ("ends_within: 1m", "expected the run to end within 1m, but it took 2m"),
         ("ends_after: 5m", "expected the run to take at least 5m, but it took 2m"),
