@@ -18,9 +18,14 @@ import Testing
         let serving: [NodeName: Bool]
         /// The members' answers when they are probed directly.
         var own: [NodeName: Bool] = [:]
+        /// Further facts in those answers.
+        var facts: [String: Fact] = [:]
 
         func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
-            self.own.map { ProbeReport(target: $0, facts: ["answered": .bool(true), "serving": .bool($1)]) }
+            self.own.map { node, isServing in
+                let facts: [String: Fact] = ["answered": .bool(true), "serving": .bool(isServing)]
+                return ProbeReport(target: node, facts: facts.merging(self.facts) { $1 })
+            }
         }
 
         func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
@@ -127,6 +132,29 @@ import Testing
     }
 
     private static let done = CommandReport.Ending.exited(status: 0)
+
+    @Test(arguments: ["zookeeper", "kraft_controller"])
+    func `the quorum is that of the ensemble's own size if the inventory lists fewer voters`(role: String) async throws
+    {
+        let cases: [(listed: Int, size: Int64, synced: Int64?, isSent: Bool)] = [
+            (3, 5, 3, false), (3, 5, nil, false), (3, 5, 4, true), (3, 3, nil, true), (2, 3, 2, false),
+            (2, 3, 3, true), (1, 3, nil, false), (1, 1, nil, true), (2, 2, 2, true), (3, .max, .max, true),
+        ]
+        for (listed, size, synced, isSent) in cases {
+            let inventory = Self.members(listed, role: role)
+            var sources = ProbeSources(serving: [:], facts: ["quorum_size": .int(size)])
+            sources.own = Dictionary(uniqueKeysWithValues: inventory.nodes.map { ($0.name, true) })
+            if role == "zookeeper" {
+                sources.facts["synced_followers"] = synced.map { .int($0 - 1) }
+            } else {
+                sources.facts["synced_voters"] = synced.map { .int($0) }
+            }
+            let commands = GuardedCommands(base: BlockingRunner(), guardRails: try Self.guardRails(sources, inventory))
+            let report = await commands.run(try Self.act("restarts", on: inventory), on: inventory["zk1"]) { _ in }
+            let isExplained = "\(report.ending)".contains("has \(size) voters, but the inventory lists only \(listed)")
+            #expect(isSent ? report.ending == Self.done : isExplained, "\(listed) of \(size): \(report.ending)")
+        }
+    }
 
     @Test func `a member may be stopped while the others are a quorum`() async throws {
         #expect(try await self.send("stops", seeing: ["zk1": true, "zk2": true, "zk3": true]) == Self.done)

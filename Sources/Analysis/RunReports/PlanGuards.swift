@@ -20,7 +20,7 @@ package enum PlanGuards {
             let nodes = names.compactMap { inventory[$0] }
             var roles: Set<RoleTraits> = []
             for margin in nodes.flatMap({ QuorumMargin.all(taking: $0, in: inventory) })
-            where roles.insert(margin.role).inserted {
+            where margin.hasListedMargin && roles.insert(margin.role).inserted {
                 let quorum = Inventory.quorum(voters: margin.voters.count)
                 let spare = margin.voters.count - quorum
                 let taken = names.count { margin.voters.contains($0) }

@@ -18,9 +18,16 @@ package final class NodeDiscovery: Sendable {
         var saved: Answers?
         var asked: [String: ContinuousClock.Instant] = [:]
         var problems: [String: String] = [:]
+        /// The nodes that were recently dropped, with the time of that.
+        var dropped: [String: ContinuousClock.Instant] = [:]
+        /// The sources of the configuration that was loaded last.
+        var discovery: Discovery?
     }
 
     private static let fileLimit = 64 << 20
+
+    /// How long a dropped node waits for ``takeDropped()``, which a follower never calls.
+    private static let droppedLifetime = Duration.seconds(120)
 
     private let state = Mutex(State())
 
@@ -33,11 +40,34 @@ package final class NodeDiscovery: Sendable {
         }
     }
 
+    /// The voters that their sources have not listed for longer than `keep_missing`, and that stay in the inventory.
+    package func missingVoters(of discovery: Discovery) -> [String] {
+        let (answers, now) = (self.state.withLock { $0.answers ?? [:] }, SystemWallClock().now)
+        let names = discovery.sources.filter(\.hasVoters).flatMap { source in
+            (answers[source.name] ?? []).filter { $0.missingSince.map { now >= $0 + source.keepMissing } ?? false }
+        }
+        return Set(names.map(\.name)).sorted()
+    }
+
+    /// Returns the names of the nodes that were dropped since the last call, except for retired ones.
+    package func takeDropped() -> [String] {
+        self.state.withLock { state in
+            defer { state.dropped = [:] }
+            return state.dropped.filter { .now < $0.value + Self.droppedLifetime }.keys.sorted()
+        }
+    }
+
+    /// Saves the answers for the configuration that was loaded last; the caller must hold the store.
+    package func saveAnswers() {
+        self.state.withLock { $0.discovery }.map(self.save)
+    }
+
     /// Returns the nodes by source, and first asks the sources that have no answer, or that this process has not asked yet.
     ///
     /// With `prefersRemembered`, a source that the daemon has an answer from is not asked.
     package func nodes(of discovery: Discovery, prefersRemembered: Bool) -> [String: [DiscoveredNode]] {
         let due = self.state.withLock { state in
+            state.discovery = discovery
             state.answers = state.answers ?? Self.read(discovery.path)
             return discovery.sources.filter {
                 state.answers?[$0.name] == nil || state.asked[$0.name] == nil && !prefersRemembered
@@ -71,13 +101,22 @@ package final class NodeDiscovery: Sendable {
             var (nodes, problem) = (known, String?.none)
             do {
                 let listed = try await query.nodes(of: source)
-                nodes = Self.merge(listed, into: known, keep: source.keepMissing, at: SystemWallClock().now)
+                nodes = Self.merge(
+                    listed,
+                    into: known.filter { !source.retired.contains($0.name) || listed.map(\.name).contains($0.name) },
+                    keep: source.keepMissing,
+                    areVoters: source.hasVoters,
+                    at: SystemWallClock().now
+                )
             } catch {
                 let kept = known.isEmpty ? "" : "; keeping the \(known.count.counted("node")) of the last answer"
                 problem = "no nodes were discovered from \(source.name): \(error.message)\(kept)"
             }
             hasChanged = hasChanged || nodes != known
+            let dropped = Set(known.map(\.name)).subtracting(nodes.map(\.name) + source.retired)
             self.state.withLock { state in
+                state.dropped = state.dropped.filter { .now < $0.value + Self.droppedLifetime }
+                    .merging(dropped.map { ($0, ContinuousClock.now) }) { $1 }
                 state.answers?[source.name] = nodes.isEmpty ? nil : nodes
                 state.asked[source.name] = .now
                 state.problems[source.name] = problem
@@ -87,11 +126,14 @@ package final class NodeDiscovery: Sendable {
         return hasChanged
     }
 
-    /// Keeps a node that is no longer listed for a while, because a quorum is counted among all members.
+    /// Keeps a node that is no longer listed for a while, and a voter until a new node replaces it.
+    ///
+    /// A quorum is counted among all voters, so their number never falls.
     static func merge(
         _ listed: [DiscoveredNode],
         into known: [DiscoveredNode],
         keep: Milliseconds,
+        areVoters: Bool = false,
         at now: Instant
     ) -> [DiscoveredNode] {
         let before = Dictionary(known.map { ($0.name, $0) }) { first, _ in first }
@@ -107,10 +149,23 @@ package final class NodeDiscovery: Sendable {
             node.host = node.host.isEmpty ? "\(node.name).invalid" : node.host
             return node
         }
-        for var node in known where !names.contains(node.name) && !taken.contains("\(node.host) \(node.port ?? 0)") {
-            let since = node.missingSince ?? now
-            node.missingSince = since
-            nodes += now < since + keep ? [node] : []
+        let missing = known.filter { !names.contains($0.name) }.map { node in
+            var node = node
+            node.missingSince = node.missingSince ?? now
+            return node
+        }
+        let displaced = missing.filter { taken.contains("\($0.host) \($0.port ?? 0)") }
+        let others = missing.filter { !taken.contains("\($0.host) \($0.port ?? 0)") }
+        if areVoters {
+            let unreachable = displaced.map { node in
+                var node = node
+                node.host = "\(node.name).invalid"
+                return node
+            }
+            let candidates = unreachable + others.sorted { $0.missingSince ?? now < $1.missingSince ?? now }
+            nodes += candidates.dropFirst(listed.count { before[$0.name] == nil })
+        } else {
+            nodes += others.filter { now < ($0.missingSince ?? now) + keep }
         }
         return nodes.sorted { $0.name < $1.name }
     }

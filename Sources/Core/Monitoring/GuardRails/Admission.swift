@@ -189,11 +189,7 @@ package struct Admission: Sendable {
             let rules = self.rules(for: ticket.act, on: node)
             let absent = ticket.absent.subtracting([node.name])
             let quorumRefusals = rules.quorums.compactMap { margin in
-                // A voter's own answer comes first, because its monitor may only watch a port or an exporter.
-                let direct = (seen.voters[margin.role] ?? []).filter {
-                    $0.facts["answered"] == .bool(true) && $0.facts["serving"] != nil
-                }
-                return margin.refusal(seeing: direct + seen.monitored, besides: absent)
+                margin.refusal(direct: seen.voters[margin.role] ?? [], monitored: seen.monitored, besides: absent)
             }
             let refusal =
                 quorumRefusals.first

@@ -15,7 +15,7 @@ final class DiscoveryRequests {
 /// Reads `discover`, and turns the discovered nodes into ordinary entries of their list.
 extension ConfigurationReader {
     /// Returns one entry for each node that the entry's source has reported, or the entry itself if it has no source.
-    func expandingDiscovery(_ entry: YAMLNode) -> [YAMLNode] {
+    func expandingDiscovery(_ entry: YAMLNode, of list: NodeList) -> [YAMLNode] {
         guard let pair = entry.pair("discover"), let pairs = entry.mapping,
             let template = MappingReader(entry, what: "a node", keys: .node, sink: self.sink),
             var reader = MappingReader(pair.value, what: "'discover'", keys: .discovery, sink: self.sink)
@@ -27,7 +27,10 @@ extension ConfigurationReader {
             self.sink.report(.sameMeaning(own.key.text, "discover", at: own.key.span, first: pair.key.span))
         }
         let (idLabel, idOffset) = (reader.text("id_label"), reader.int("id_offset")?.value ?? 0)
-        let source = self.source(&reader)
+        var source = self.source(&reader)
+        source?.votingRoles = Self.votingRoles(of: entry, in: list)
+        let retired = reader.texts("retired") ?? []
+        source?.retired = retired.map(\.value)
         self.discoveryRequests.sources += source.map { [$0] } ?? []
         let nodes = source.flatMap { self.sources.discovered[$0.name] } ?? []
         if nodes.isEmpty {
@@ -61,6 +64,15 @@ extension ConfigurationReader {
                 span: entry.span
             )
         }
+    }
+
+    private static func votingRoles(of entry: YAMLNode, in list: NodeList) -> [String] {
+        guard entry["voter"]?.scalar?.text != "false" else {
+            return []
+        }
+        let own = entry["roles"].map { $0.sequence ?? [$0] } ?? []
+        let combined = entry["controller_port"] == nil ? nil : RoleTraits.kraftController
+        return own.compactMap { $0.scalar?.text } + [list.role, combined].compactMap { $0?.name }
     }
 
     /// Adds the values whose keys the pairs lack.
@@ -121,7 +133,12 @@ extension KeyTable {
                 "keep_missing",
                 .duration(atLeast: .zero),
                 default: "10m",
-                "How long a node stays in the inventory after the source has stopped listing it."
+                "How long a node stays in the inventory after the source has stopped listing it. A voter stays until it is replaced or retired."
+            ),
+            Key(
+                "retired",
+                .texts,
+                "The names of nodes, such as former voters, to drop once the source stops listing them."
             ),
         ],
         rules: [.exactlyOne(of: ["kubernetes", "consul", "file_sd"])]

@@ -18,6 +18,12 @@ package struct DiscoverySource: Hashable, Sendable {
     package let interval: Milliseconds
     /// How long a node stays in the inventory after the source has stopped listing it.
     package let keepMissing: Milliseconds
+    /// The roles in which its nodes vote, if those have a quorum.
+    var votingRoles: [String] = []
+    /// The nodes that are dropped as soon as the source stops listing them.
+    package var retired: [String] = []
+    /// Whether its nodes vote in a quorum, so that a missing one stays until it is replaced or retired.
+    package var hasVoters = false
 
     /// Identifies the source in messages and among the remembered answers.
     package var name: String {
@@ -74,7 +80,15 @@ package struct Discovery: Hashable, Sendable {
         guard !sources.isEmpty else {
             return nil
         }
-        self.sources = sources
+        let quorums = RoleTraits.quorumNames + (configuration.inventory.roles ?? []).filter(\.hasQuorum).map(\.name)
+        // Entries with the same source share its answer.
+        self.sources = sources.map { source in
+            var source = source
+            let entries = sources.filter { $0.name == source.name }
+            source.hasVoters = entries.flatMap(\.votingRoles).contains(where: quorums.contains)
+            source.retired = entries.flatMap(\.retired)
+            return source
+        }
         self.kubernetes = configuration.inventory.kubernetes ?? .inCluster
         self.consul = configuration.consul
         self.secrets = configuration.secrets

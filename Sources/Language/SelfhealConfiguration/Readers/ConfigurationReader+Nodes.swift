@@ -68,7 +68,9 @@ extension ConfigurationReader {
         let chroot = self.zookeeperChroot(&reader)
         var placed: [PlacedNode] = []
         for list in NodeList.all {
-            let elements = (reader.elements(list.key, "a list of nodes") ?? []).flatMap(self.expandingDiscovery)
+            let elements = (reader.elements(list.key, "a list of nodes") ?? []).flatMap {
+                self.expandingDiscovery($0, of: list)
+            }
             let nodes = elements.compactMap { self.node($0, of: list, access) }
             let voters = nodes.count { $0.node.isVoter }
             // An unreadable node may be the one that makes the count odd.
