@@ -26,7 +26,7 @@ final class ServiceHost {
         """#
 
     let project: Project
-    private let port: ClosedPort
+    let port: ClosedPort
     private var daemon: Int32?
     private var nodes: [(name: String, entry: String)] = []
 
@@ -38,15 +38,20 @@ final class ServiceHost {
     /// The commands that the service manager has received from runs, such as `restart web1`.
     var ledger: [String] { self.text(of: "ledger").split(separator: "\n").map(String.init) }
 
-    init() async throws {
+    /// With `hasCertificate`, the key `ca` signs a host certificate without principals.
+    init(hasCertificate: Bool = false) async throws {
         self.project = try Project(["service": Self.manager])
         self.port = try ClosedPort()
         try FileManager.default.createDirectory(atPath: self.home, withIntermediateDirectories: true)
         if getuid() == 0 {
             try FileManager.default.createDirectory(atPath: "/run/sshd", withIntermediateDirectories: true)
         }
-        for key in ["host_key", "user_key"] {
+        for key in ["host_key", "user_key"] + (hasCertificate ? ["ca"] : []) {
             let words = ["-q", "-t", "ed25519", "-N", "", "-C", "test", "-f", "\(self.directory)/\(key)"]
+            try #require(try runProgram("/usr/bin/ssh-keygen", words) == 0)
+        }
+        if hasCertificate {
+            let words = ["-q", "-h", "-I", "test", "-s", "\(self.directory)/ca", "\(self.directory)/host_key.pub"]
             try #require(try runProgram("/usr/bin/ssh-keygen", words) == 0)
         }
         // With SHLVL, Debian's bash does not read ~/.bashrc for remote commands.
@@ -54,6 +59,7 @@ final class ServiceHost {
             ListenAddress 127.0.0.1:\(self.port.port)
             HostKey \(self.directory)/host_key
             AuthorizedKeysFile \(self.directory)/user_key.pub
+            \(hasCertificate ? "HostCertificate \(self.directory)/host_key-cert.pub" : "")
             PidFile none
             StrictModes no
             UsePAM no

@@ -40,6 +40,8 @@ package struct HostFacts: Hashable, Sendable {
 
     package var node: String
     package var visit: Visit
+    /// The host and its jump hosts, as far as they were trusted through a certificate without principals.
+    package var certificatesWithoutPrincipals: [String] = []
 
     package init(node: String, visit: Visit) {
         self.node = node
@@ -137,6 +139,14 @@ package struct HostFinding: Hashable, Sendable {
             ]
         case .stopped(let check, let passed, let detail): self.stop(at: check, passed, detail)
         case .answered(let answer): self.judge(answer)
+        }
+        for host in facts.certificatesWithoutPrincipals {
+            let detail =
+                "the host certificate of \(host) has no principals, so it is valid for every host of its authority; "
+                + "OpenSSH 10.3 and later refuse it"
+            let remedy =
+                "sign it again with 'ssh-keygen -h -n ADDRESS', and set 'ssh: { require_host_principals: true }'"
+            self.findings.append(Finding(facts.node, .note, detail, remedy: remedy))
         }
     }
 

@@ -160,6 +160,11 @@ package final class SSHClient: Sendable {
 
     package var counters: SSHCounters { self.mailbox.counters }
 
+    /// Whether this client has trusted the host through a certificate without principals.
+    package func hasCertificateWithoutPrincipals(_ host: SSHHost) -> Bool {
+        self.mailbox.hasCertificateWithoutPrincipals(host)
+    }
+
     /// The libssh version for `selfheal doctor`.
     ///
     /// It does not show which fixes a distribution has backported.

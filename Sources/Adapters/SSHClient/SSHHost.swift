@@ -20,6 +20,8 @@ package struct SSHHost: Hashable, Sendable {
     ///
     /// It is reloaded when it changes and is never written.
     package var knownHosts: String?
+    /// Whether a host certificate without principals is refused, as OpenSSH does from 10.3 on.
+    package var requiresPrincipals = false
     /// The jump hosts, starting with the one that is reached directly.
     package var jumps: [SSHHost]
     package var identity: SSHIdentity

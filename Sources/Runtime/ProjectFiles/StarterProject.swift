@@ -22,7 +22,11 @@ package enum StarterProject {
           #   - { name: web1, host: web1.example.com, port: 80, roles: [web] }
 
         # The login for commands on nodes. 'selfheal inventory scan-keys' fills known_hosts.
-        # ssh: { user: deploy, identity_file: ~/.ssh/id_ed25519, known_hosts: known_hosts }
+        ssh:
+          require_host_principals: true  # a host certificate must name its host
+          # user: deploy
+          # identity_file: ~/.ssh/id_ed25519
+          # known_hosts: known_hosts
 
         # The commands behind a runbook's 'service: web'.
         # services:

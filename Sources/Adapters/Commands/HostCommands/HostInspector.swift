@@ -39,13 +39,24 @@ package struct HostInspector: Sendable {
                 if index >= Self.concurrency, let (done, fact) = await group.next() {
                     facts[done] = fact
                 }
-                group.addTask { (index, await self.visit(node, family: family, since: start)) }
+                group.addTask {
+                    var facts = await self.visit(node, family: family, since: start)
+                    facts.certificatesWithoutPrincipals = self.certificatesWithoutPrincipals(onTheWayTo: node)
+                    return (index, facts)
+                }
             }
             for await (done, fact) in group {
                 facts[done] = fact
             }
             return facts.compactMap { $0 }
         }
+    }
+
+    private func certificatesWithoutPrincipals(onTheWayTo node: Node) -> [String] {
+        guard node.ssh?.knownHosts != nil || node.ssh?.jumps != nil, let host = try? SSHHosts().host(of: node) else {
+            return []
+        }
+        return (host.jumps + [host]).filter(self.client.hasCertificateWithoutPrincipals).map(\.label)
     }
 
     private func visit(_ node: Node, family: String?, since start: Instant) async -> HostFacts {

@@ -40,6 +40,7 @@ struct SSHHosts: Sendable {
             knownHosts: access.knownHosts,
             identity: try Self.identity(of: name, access)
         )
+        host.requiresPrincipals = access.requiresHostPrincipals ?? false
         host.issuer = access.certificateRequest.map(Self.issuer)
         return host
     }

@@ -31,6 +31,8 @@ final class Mailbox: Sendable {
         var awaitingEnd: [CheckedContinuation<Void, Never>] = []
         var hasEnded = false
         var counters = SSHCounters()
+        /// The labels of the hosts that were trusted through a certificate without principals.
+        var withoutPrincipals: Set<String> = []
     }
 
     enum Refusal {
@@ -104,7 +106,20 @@ final class Mailbox: Sendable {
 
     var counters: SSHCounters { self.state.withLock { $0.counters } }
 
+    func hasCertificateWithoutPrincipals(_ host: SSHHost) -> Bool {
+        self.state.withLock { $0.withoutPrincipals.contains(host.label) }
+    }
+
     // Only the driver calls the following methods.
+
+    func noteCertificateWithoutPrincipals(of host: SSHHost, limit: Int) {
+        self.state.withLock { state in
+            if state.withoutPrincipals.count >= limit {
+                state.withoutPrincipals.removeAll()
+            }
+            state.withoutPrincipals.insert(host.label)
+        }
+    }
 
     func takeAll() -> [DriverMessage] {
         var rings: UInt64 = 0

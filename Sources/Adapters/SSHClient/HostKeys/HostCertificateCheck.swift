@@ -45,6 +45,12 @@ enum HostCertificateCheck {
         if let problem = certificate.validityProblem(at: Self.now) {
             return refusal(.unknownHostKey, "\(problem); renew it, or check this machine's clock")
         }
+        if certificate.principals.isEmpty, host.requiresPrincipals {
+            return refusal(
+                .unknownHostKey,
+                "has no principals, which 'require_host_principals' refuses; sign it again with 'ssh-keygen -h -n \(host.address)'"
+            )
+        }
         guard certificate.principals.isEmpty || KnownHosts.isNamed(host.address, by: certificate.principals) else {
             let names = SSHHost.printable(certificate.principals.joined(separator: ", "), limit: 200)
             return refusal(

@@ -99,6 +99,9 @@ extension Driver {
         if self.hostCertificates.count >= Self.hostCertificateLimit {
             self.hostCertificates.removeAll()
         }
+        if certificate.principals.isEmpty {
+            self.mailbox.noteCertificateWithoutPrincipals(of: host, limit: Self.hostCertificateLimit)
+        }
         self.hostCertificates[host] = certificate
     }
 }

@@ -189,6 +189,8 @@ package struct SSHAccess: Hashable, Sendable, Codable {
     package var signer: VaultSigner?
     /// A known-hosts file with further pinned keys.
     package var knownHosts: String?
+    /// `true` if a host certificate without principals is refused, and otherwise `nil`.
+    package var requiresHostPrincipals: Bool?
     /// The jump hosts, starting with the one that is reached directly.
     package var jumps: [JumpAccess]?
     /// The default user for commands and scripts, which a step can override.
@@ -212,6 +214,7 @@ package struct SSHAccess: Hashable, Sendable, Codable {
         case agent = "agent"
         case signer = "signer"
         case knownHosts = "knownHosts"
+        case requiresHostPrincipals = "requiresHostPrincipals"
         case jumps = "jumps"
         case become = "become"
     }

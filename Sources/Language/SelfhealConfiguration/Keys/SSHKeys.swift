@@ -57,6 +57,12 @@ extension KeyTable {
                 .path,
                 "A known_hosts file with further pinned keys. Only 'inventory scan-keys' adds to it."
             ),
+            Key(
+                "require_host_principals",
+                .bool,
+                default: false,
+                "Whether to refuse a host certificate without principals, which would be valid for every host."
+            ),
             Key("jump", .texts, "The nodes or jump hosts to connect through, in order, or 'none'."),
             .become,
         ]

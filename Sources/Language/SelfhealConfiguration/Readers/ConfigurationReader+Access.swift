@@ -15,6 +15,7 @@ struct DefaultAccess {
     var identityFile: String?
     var proof = SSHCredentials()
     var knownHosts: String?
+    var requiresHostPrincipals = false
     var jump: [Spanned<String>]?
     var become: Become?
     var becomeByRole: [String: Become] = [:]
@@ -29,12 +30,13 @@ extension ConfigurationReader {
         }
         defer { reader.finish() }
         var access = DefaultAccess(
-            isGiven: true,
+            isGiven: node.mapping?.map(\.key.text) != ["require_host_principals"],
             user: self.user(&reader),
             port: reader.int("port")?.value,
             identityFile: reader.text("identity_file").map { self.directories.resolve($0) },
             proof: self.proof(&reader),
             knownHosts: self.knownHosts(&reader),
+            requiresHostPrincipals: reader.bool("require_host_principals")?.value ?? false,
             jump: reader.texts("jump"),
             become: self.become(&reader)
         )
@@ -81,6 +83,7 @@ extension ConfigurationReader {
         let keys = reader.texts("host_key")
         let proof = self.proof(&reader, defaults.proof)
         let knownHosts = self.knownHosts(&reader) ?? defaults.knownHosts
+        let requiresPrincipals = reader.bool("require_host_principals")?.value ?? defaults.requiresHostPrincipals
         let jump = reader.texts("jump") ?? defaults.jump
         let become =
             self.become(&reader) ?? roles.lazy.compactMap { defaults.becomeByRole[$0] }.first ?? defaults.become
@@ -112,6 +115,7 @@ extension ConfigurationReader {
             self.sink.report(.lacking("'identity_file'", for: Spanned("vault", at: key), help: "add the key to sign"))
         }
         access.knownHosts = knownHosts
+        access.requiresHostPrincipals = requiresPrincipals ? true : nil
         access.become = become
         if let jump, jump.map(\.value) != ["none"] {
             self.wanted.jumps[name] = jump
