@@ -107,6 +107,65 @@ extension Project {
         #expect(merge(known, first, at: 5).filter { $0.missingSince == nil } == known)
     }
 
+    @Test func `a missing voter stays until a new node replaces it`() {
+        let known = ["a", "b", "c"].map { DiscoveredNode(name: $0, host: "host-\($0)") }
+        func merge(_ listed: [DiscoveredNode], _ known: [DiscoveredNode], at minute: Int64) -> [DiscoveredNode] {
+            let now = Instant(milliseconds: minute * 60_000)
+            return NodeDiscovery.merge(listed, into: known, keep: .zero, areVoters: true, at: now)
+        }
+        let shrunk = merge([known[0]], merge([known[0], known[1]], known, at: 1), at: 1_000)
+        #expect(shrunk.map(\.name) == ["a", "b", "c"])
+        #expect(
+            merge([known[0], DiscoveredNode(name: "d", host: "host-d")], shrunk, at: 1_001).map(\.name) == [
+                "a", "b", "d",
+            ]
+        )
+        let moved = merge([known[0], DiscoveredNode(name: "b", host: "host-c")], known, at: 1)
+        #expect(moved.map(\.host) == ["host-a", "host-c", "c.invalid"])
+    }
+
+    @Test func `voters outlast their source and the daemon until they are retired, and vanished nodes are reported`()
+        async throws
+    {
+        let port = try ClosedPort()
+        func targets(_ hosts: [Int]) -> String {
+            #"[{"targets": [\#(hosts.map { #""127.0.8.\#($0):7071""# }.joined(separator: ","))]}]"#
+        }
+        func configuration(retired: String) -> String {
+            let timing = "interval: 1s, keep_missing: 0s"
+            return """
+                cluster:
+                  nodes:
+                    - { discover: { file_sd: etcd.json, \(timing), retired: [\(retired)] }, roles: [etcd], port: \(port.port) }
+                    - { discover: { file_sd: web.json, \(timing) }, roles: [web], port: \(port.port) }
+                roles: { etcd: { quorum: true, monitor: { tcp: { port: main } } } }
+                notifications: { channels: { oncall: { kind: file, path: notices } } }
+                watch: { channels: [oncall] }
+                """
+        }
+        let project = try Project([
+            "etcd.json": targets([1, 2, 3]), "web.json": targets([11, 12]), "selfheal.yaml": configuration(retired: ""),
+        ])
+        func listed() async throws -> String {
+            try await project.run("probe", "tcp", "role:etcd", "--port", "main").output
+        }
+        let daemon = try Running(project.arguments(["serve"]))
+        defer { daemon.signal(SIGKILL) }
+        try await waitUntil("the answer to be saved") { project.remembered.contains("127.0.8.3") }
+        _ = try Selfheal.write(targets([1, 2]), "etcd.json", in: project.directory)
+        _ = try Selfheal.write(targets([11]), "web.json", in: project.directory)
+        try await waitUntil("both notifications") {
+            let notices = (try? String(contentsOfFile: "\(project.directory)/notices", encoding: .utf8)) ?? ""
+            return notices.contains("these voters: 127.0.8.3") && notices.contains("down or unknown: 127.0.8.12")
+        }
+        daemon.signal(SIGKILL)
+        _ = try await daemon.end()
+        #expect(try await listed().contains("127.0.8.3"))
+        _ = try Selfheal.write(configuration(retired: "127.0.8.2, 127.0.8.3"), "selfheal.yaml", in: project.directory)
+        let rest = try await listed()
+        #expect(rest.contains("127.0.8.2") && !rest.contains("127.0.8.3"), "\(rest)")
+    }
+
     @Test(arguments: [
         ("{ host: a }, { discover: { file_sd: missing.json } }", "no nodes are known from the file"),
         ("{ discover: {} }", "name the source"),

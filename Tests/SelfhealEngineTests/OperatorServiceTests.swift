@@ -36,7 +36,11 @@ import Testing
     ) async throws -> Result<ControlResult, ControlFailure> {
         let configuration = Fixture(speakingForOthers: speakingForOthers).configuration
         do {
-            let service = OperatorService(configuration: configuration) { _, _, _, _ in false }
+            let service = OperatorService(configuration: configuration) { _, _, _, _ in
+                false
+            } withdrawn: { _ in
+                [:]
+            }
             return .success(try await service.perform(request, as: configuration.principal(unixUser: user), on: run))
         } catch let failure as ControlFailure {
             return .failure(failure)

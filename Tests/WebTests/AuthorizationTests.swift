@@ -97,7 +97,7 @@ import Testing
         #expect(try await site.project.run("token", "create", "--for", "stranger").status == 1)
     }
 
-    @Test(arguments: ["aprove:*", "read", "read:kafka_*", "read:"])
+    @Test(arguments: ["aprove:*", "read", "read:kafka_*", "read:", "read:*:", "read:*:shpo", "audit:*:shop"])
     func `a malformed permission is an error in the configuration`(permission: String) async throws {
         let site = try Site("security: { rbac: { permissions: { sre: ['\(permission)'] } } }")
         let checked = try await site.project.run("config", "check")

@@ -58,6 +58,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var settings: [GivenSetting] = []
     /// The site's defaults for runbook parameters.
     package var defaults: [GivenDefault] = []
+    /// The values of runbook parameters that callers cannot override.
+    package var fixedParameters: [GivenDefault] = []
     package var logging = LogSettings()
     /// The memory above which the daemon sheds caches and slows probes, or `nil` for no limit.
     package var memoryLimitBytes: Int?
@@ -162,6 +164,9 @@ package struct SelfhealConfiguration: Hashable, Settings {
         loaded.diagnostics = Self.unique(causes + consequences).inSourceOrder()
         loaded.windowNames = reader.windowNaming.names
         loaded.configuration = loaded.diagnostics.hasErrors ? nil : configuration
+        if let configuration, !layers.diagnostics.hasErrors, !layers.consul.diagnostics.hasErrors, !loaded.lacksLayer {
+            loaded.access = AccessRules(configuration, tree: tree, diagnostics: loaded.diagnostics)
+        }
         if loaded.diagnostics.hasErrors, Self.isStoreCertain(tree, layers.diagnostics, loaded.diagnostics) {
             loaded.partial = configuration
             if let url = tree.pair("store")?.value.pair("postgres"), url.hasError(in: loaded.diagnostics) {
@@ -228,6 +233,8 @@ package struct GivenDefault: Hashable, Sendable {
     package var name: Spanned<String>
     /// The text, which is parsed with the type that the runbook declares.
     package var value: Spanned<String>
+    /// Whether it is under `fixed_parameters`.
+    package var isFixed = false
 }
 
 /// An operator who can approve runs and receive notifications.
@@ -301,6 +308,11 @@ extension SelfhealConfiguration {
             "Values for every runbook that declares a setting of the same name."
         ),
         Key("defaults", .map(.map(.text)), "Defaults of parameters, by runbook. They replace the runbook's own."),
+        Key(
+            "fixed_parameters",
+            .map(.map(.text)),
+            "Values of parameters, by runbook, that no caller, trigger or calling runbook can override."
+        ),
     ]
 
     private static let engineKeys: [Key] = [

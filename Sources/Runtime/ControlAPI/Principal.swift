@@ -62,17 +62,44 @@ package struct Principal: Hashable, Sendable {
         if case .unixUser = self.authentication { false } else { true }
     }
 
-    /// Whether the caller may perform the action on this resource, or on some resource for `nil`.
-    package func may(_ action: Permission.Action, on resource: String?) -> Bool {
-        self.permissions.contains { $0.allows(action, on: resource) }
+    /// Whether the caller may perform the action on this resource, or on some resource in some cluster for `nil`.
+    package func may(
+        _ action: Permission.Action,
+        on resource: String?,
+        in scope: Permission.Scope = .allClusters
+    ) -> Bool {
+        self.permissions.contains { $0.allows(action, on: resource, in: scope) }
+    }
+
+    /// Whether the caller may perform the action in each cluster of a run.
+    package func may(_ action: Permission.Action, on runbook: String, inEach clusters: [String]) -> Bool {
+        self.may(action, on: runbook, in: .anyCluster)
+            && clusters.allSatisfy { self.may(action, on: runbook, in: .cluster($0)) }
+    }
+
+    /// Refuses a caller who lacks a permission in one of the clusters of a run.
+    package func require(
+        _ action: Permission.Action,
+        on runbook: String,
+        inEach clusters: [String]
+    ) throws(ControlFailure) {
+        try self.require(action, on: runbook, in: .anyCluster)
+        for cluster in clusters {
+            try self.require(action, on: runbook, in: .cluster(cluster))
+        }
     }
 
     /// Refuses a caller who lacks a permission.
-    package func require(_ action: Permission.Action, on resource: String?) throws(ControlFailure) {
-        guard !self.may(action, on: resource) else {
+    package func require(
+        _ action: Permission.Action,
+        on resource: String?,
+        in scope: Permission.Scope = .allClusters
+    ) throws(ControlFailure) {
+        guard !self.may(action, on: resource, in: scope) else {
             return
         }
-        let permission = Permission(action, on: resource ?? Permission.everything).text
+        let cluster: String? = if case .cluster(let name) = scope { name } else { nil }
+        let permission = Permission(action, on: resource ?? Permission.everything, in: cluster).text
         guard self.isListed || !self.isRemote || action == .read || action == .audit else {
             throw ControlFailure(.forbidden, "\(self.name) is not listed under 'people:', and so can only read")
         }

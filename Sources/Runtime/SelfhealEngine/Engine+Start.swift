@@ -39,8 +39,8 @@ extension Engine {
             founded()
             return try await self.drive(binding.run, observer: observer, waitsForLock: waitsForLock)
         }
-        let refusal = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first?
-            .text
+        let doubt = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first
+        let refusal = binding.plan.refusalToOverride(with: binding.parameters) ?? doubt?.text
         let pin = StoredIncarnations.FirstPin(
             receiptsIn: self.receiptDirectory,
             term: Term(self.store.term),

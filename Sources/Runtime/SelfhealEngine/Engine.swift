@@ -188,6 +188,15 @@ package final class Engine: Sendable {
         self.supervisor.environment = LocalEnvironment(without: hidden)
     }
 
+    /// Removes the access that a configuration which is not loaded no longer grants, and returns whether there was any.
+    package func withdrawAccess(notIn rules: AccessRules) -> Bool {
+        self.settings.withLock { configuration in
+            let old = configuration
+            configuration = old.withdrawingAccess(notIn: rules)
+            return configuration != old
+        }
+    }
+
     /// Releases the store.
     ///
     /// Another engine can resume the unfinished runs.
@@ -361,8 +370,8 @@ package final class Engine: Sendable {
         // A run that has started already holds its locks. A new run accepts no operator input while it waits for them.
         let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1, limit: 1)
         let isNew = records.isEmpty
-        var refusal: String?
-        if isNew, !despiteDoubt {
+        var refusal = isNew ? binding.plan.refusalToOverride(with: binding.parameters) : nil
+        if isNew, !despiteDoubt, refusal == nil {
             refusal = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first?
                 .text
         }

@@ -27,7 +27,8 @@ extension Console {
         }
         let active = try await runs("unfinished")
         let recent = try await runs(nil, limit: Self.recentLimit).filter { $0.outcome != nil }
-        let nodes = principal.may(.read, on: "nodes") ? try await self.control.nodes(as: principal) : []
+        let nodes =
+            principal.may(.read, on: "nodes", in: .anyCluster) ? try await self.control.nodes(as: principal) : []
         let clusters = Set(nodes.map(\.cluster)).sorted()
         let freezes = try await self.control.freezes(as: principal).map { freeze -> Fields in
             [

@@ -39,7 +39,9 @@ extension Console {
         }
         var fields: Fields = [
             "isRunbooks": true, "runbook": Self.fields(ofRunbook: runbook.summary), "source": runbook.source,
-            "inputs": runbook.parameters.filter { $0.type != "secret" }.map { Fields($0, in: form) },
+            "inputs": runbook.parameters.filter { $0.type != "secret" && $0.isFixed != true }.map {
+                Fields($0, in: form)
+            },
             "hasClusters": clusters.count > 1, "clusterChoices": clusters, "key": Self.randomText(),
             "refusal": refusal?.detail,
             "mayForce": refusal?.kind == .conflict && visit.request.path.hasSuffix("/start"),

@@ -37,6 +37,9 @@ extension Console {
         let (principal, from) = (visit.principal, visit[query: "from"].flatMap { Int($0) })
         let run = try await self.control.run(visit[path: "run"], from: from, as: principal)
         let (id, runbook) = (run.summary.run, run.summary.runbook)
+        func may(_ action: Permission.Action) -> Bool {
+            principal.may(action, on: runbook, inEach: run.summary.clusters)
+        }
         let graph = try await self.control.graph(of: .run(id), as: principal)
         let (first, end) = (run.timeline.first?.number ?? run.timelineLength, run.timeline.last.map { $0.number + 1 })
         let gates = run.gates.map { gate -> Fields in
@@ -57,9 +60,9 @@ extension Console {
             "earlier": first > 0 ? max(0, first - Self.timelinePage) : nil,
             "later": end == run.timelineLength ? nil : end,
             "graph": GraphLayout(graph, states: Self.stepStates(of: run)).fields,
-            "mayCancel": run.summary.outcome == nil && principal.may(.cancel, on: runbook),
-            "isPaging": run.isPaging, "mayAcknowledge": principal.may(.approve, on: runbook),
-            "maySettle": principal.may(.settle, on: runbook),
+            "mayCancel": run.summary.outcome == nil && may(.cancel),
+            "isPaging": run.isPaging, "mayAcknowledge": may(.approve),
+            "maySettle": may(.settle),
         ]
         return visit.page(
             "run",

@@ -11,7 +11,7 @@ enum EventStream {
     ///
     /// It differs between streams, so that those which reconnected together are not all written at once.
     private static let heartbeat = 4_500...5_500
-    /// The number of heartbeats after which the stream ends, so that the client reconnects and its credential is checked again.
+    /// The number of heartbeats after which the stream ends, so that the client reconnects and its certificate is checked again.
     private static let heartbeats = 60
     /// The number of unsent batches after which a client is disconnected.
     private static let backlog = 40

@@ -106,6 +106,8 @@ struct Run: AsyncParsableCommand {
         }
         // No daemon holds the store, so this process becomes its engine.
         let session = try await LiveSession.open(all, isQuiet: self.quiet)
+        let duties = self.configuration.accompany(session.engine)
+        defer { duties.cancel() }
         if !self.anyway {
             try await session.refuseIfInterrupted(of: binding.plan.runbook, inCluster: binding.inventory.home)
         }
@@ -140,6 +142,8 @@ struct Resume: AsyncParsableCommand {
     func run() async throws {
         let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.load()
         let session = try await LiveSession.open(configuration, isQuiet: self.quiet)
+        let duties = self.configuration.accompany(session.engine)
+        defer { duties.cancel() }
         let run = try await session.runToResume(self.run)
         try await session.finish(run)
     }
@@ -215,6 +219,9 @@ enum ParameterValues {
                 try self.refuse("the parameter '\(parameter.name)' is required; add --param \(parameter.name)=…")
             }
             values[parameter.name] = value
+        }
+        if let refusal = plan.refusalToOverride(with: values) {
+            try self.refuse(refusal)
         }
         return values
     }

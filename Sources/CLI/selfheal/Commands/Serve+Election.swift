@@ -89,6 +89,9 @@ private final class FollowerFiles: Sendable {
                     fields: []
                 )
             } else {
+                if let access = files.access {
+                    self.state.withLock { $0.configuration = $0.configuration.withdrawingAccess(notIn: access) }
+                }
                 let text = "the changed files have errors or need a restart; the previous ones stay in effect"
                 logger.log(.error, event: "configuration_kept", text, fields: [])
             }

@@ -8,6 +8,7 @@ import Glibc
 import Leadership
 import Logging
 import Monitoring
+import NodeDiscovery
 import RunCore
 import RunPlan
 import RunPorts
@@ -111,7 +112,12 @@ struct Serve: AsyncParsableCommand {
                         adopt(configuration)
                     },
                     backups: files.backupInputs,
-                    discoveryProblems: { files.discoveryProblems }
+                    discovery: Daemon.DiscoveryStatus(
+                        problems: { files.discoveryProblems },
+                        missingVoters: { files.missingVoters },
+                        takeDropped: { ConfigurationOption.discovery.takeDropped() }
+                    ),
+                    access: { files.access }
                 ),
                 giveUp: { reason in
                     if engine.hasLostSharedStore {

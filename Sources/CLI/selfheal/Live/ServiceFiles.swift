@@ -25,6 +25,8 @@ final class ServiceFiles: Sendable {
         /// The configuration that was last loaded without errors, and the files that it was read from.
         var loaded: (configuration: SelfhealConfiguration, sources: [String])?
         var discovery: Discovery?
+        /// The access that the files granted when they were last read, even if they were refused.
+        var access: AccessRules?
         /// The plans of the runbooks that were last loaded without errors.
         var plans: [Plan] = []
         var requests = 0
@@ -112,6 +114,14 @@ final class ServiceFiles: Sendable {
         self.found.withLock { $0.discovery }.map(ConfigurationOption.discovery.problems) ?? []
     }
 
+    var missingVoters: [String] {
+        self.found.withLock { $0.discovery }.map(ConfigurationOption.discovery.missingVoters) ?? []
+    }
+
+    var access: AccessRules? {
+        self.found.withLock { $0.access }
+    }
+
     /// A fingerprint that changes when a file or an external value changes, or a reload is requested.
     var state: String {
         let found = self.found.withLock { $0 }
@@ -121,7 +131,7 @@ final class ServiceFiles: Sendable {
             + "\n\t\(found.requests) \(ExternalSources.generation)"
     }
 
-    private static func mark(_ path: String) -> String {
+    static func mark(_ path: String) -> String {
         var status = stat()
         guard stat(path, &status) == 0 else {
             return "-"
@@ -139,6 +149,7 @@ final class ServiceFiles: Sendable {
     ///
     /// In both cases, the files that it names become the watched files.
     func loadConfiguration() throws -> SelfhealConfiguration {
+        self.found.withLock { $0.access = nil }
         // A running daemon never waits for Vault or Consul.
         let external = ExternalLoad(waits: !self.found.withLock { $0.isWatching })
         let loaded = try self.loadFiles(external, leavingOutIncompleteChannels: false)
@@ -147,6 +158,7 @@ final class ServiceFiles: Sendable {
         }
         self.found.withLock { found in
             found.configuration = loaded.watchedFiles
+            found.access = loaded.access
             // An invalid file leaves the previous configuration in use.
             found.discovery = loaded.configuration == nil ? found.discovery : loaded.discovery
         }

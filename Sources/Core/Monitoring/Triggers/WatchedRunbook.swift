@@ -124,6 +124,12 @@ package struct WatchedRunbook: Hashable, Sendable {
                         + "\(parameter.kind.example)"
                 )
             }
+            guard parameter.isFixed != true || fact == parameter.defaultValue else {
+                throw MissingLabel(
+                    text:
+                        "its label '\(pair.value)' has another value, but \(parameter.refusalToOverride(in: self.name))"
+                )
+            }
             values[pair.name] = fact
         }
         return values

@@ -17,6 +17,8 @@ package struct PlanPreview: Sendable {
     private let maxProbeDuration: Milliseconds
     private var bounds: ListBound
     package private(set) var steps: [Step] = []
+    /// The calls that are certain to be refused because they override a fixed parameter.
+    package private(set) var overridingCalls: [(place: Place, reason: String)] = []
     /// The worst-case duration of the main list, without `on_failure` and `finally`.
     package private(set) var worst = Milliseconds.zero
     private var worstOfCleanup = Milliseconds.zero
@@ -94,7 +96,7 @@ package struct PlanPreview: Sendable {
     }
 
     private mutating func walk() {
-        (self.steps, self.unbounded) = ([], [])
+        (self.steps, self.unbounded, self.overridingCalls) = ([], [], [])
         (self.worstOfCleanup, self.worstOfUndoing) = (.zero, .zero)
         self.cleanupTime = .zero
         let main = self.add(Plan.main, depth: 0)
@@ -233,6 +235,9 @@ package struct PlanPreview: Sendable {
         let outside = (self.context, self.bounds, self.selections)
         defer { (self.context, self.bounds, self.selections) = outside }
         let frame = Frame(of: call, in: self.context) { self.certainValue(of: $0) }
+        if let reason = frame.refusalToOverride(of: call) {
+            self.overridingCalls.append((state.place, reason))
+        }
         self.context.scopes.append(Scope(frame: frame))
         self.know(call.selections)
         let known = self.unbounded.count

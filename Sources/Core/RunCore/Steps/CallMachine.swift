@@ -145,11 +145,21 @@ struct CallMachine: Hashable, Sendable {
                 )
             }
         }
-        return nil
+        return frame.refusalToOverride(of: action)
     }
 }
 
 extension Frame {
+    /// Returns the reason why the call is refused if a known argument differs from a fixed parameter, or `nil`.
+    func refusalToOverride(of action: CallAction) -> String? {
+        action.parameters.first { parameter in
+            guard parameter.isFixed == true, let value = self.parameters[parameter.name] else {
+                return false
+            }
+            return value.uncertainty == nil && value != parameter.defaultValue?.value
+        }?.refusalToOverride(in: action.runbook)
+    }
+
     /// Creates the frame of a runbook called from `context`, evaluating its arguments with `value`.
     init(of action: CallAction, in context: RunContext, value: (Expression) -> CELValue) {
         self.init(parameters: [:], settings: action.settings ?? [], fresh: action.fresh)

@@ -32,6 +32,8 @@ package struct PlanParameter: Hashable, Sendable, Codable {
     /// Without one, the parameter must be given.
     package var defaultValue: Fact?
     package var description: String?
+    /// `true` if the configuration has fixed it at ``defaultValue``, and otherwise `nil`.
+    package var isFixed: Bool?
 
     package init(name: String, kind: Kind, defaultValue: Fact?, description: String?) {
         self.name = name
@@ -45,6 +47,7 @@ package struct PlanParameter: Hashable, Sendable, Codable {
         case kind = "kind"
         case defaultValue = "defaultValue"
         case description = "description"
+        case isFixed = "isFixed"
     }
 }
 

@@ -38,10 +38,11 @@ extension Diagnostic {
     package static func badDefault(_ given: GivenDefault, _ kind: PlanParameter.Kind) -> Self {
         self.error(
             132,
-            "this is not a valid default for the parameter '\(given.name.value)'",
+            "this is not a valid \(given.isFixed ? "value" : "default") for the parameter '\(given.name.value)'",
             at: given.value.span,
             help: kind == .secret
-                ? "a secret cannot have a default" : "the runbook '\(given.runbook.value)' expects \(kind.example)"
+                ? "a secret cannot have a \(given.isFixed ? "fixed value" : "default")"
+                : "the runbook '\(given.runbook.value)' expects \(kind.example)"
         )
     }
 
@@ -55,11 +56,11 @@ extension Diagnostic {
         )
     }
 
-    package static func defaultsOfAnother(_ name: Spanned<String>, than runbook: String) -> Self {
+    package static func defaultsOfAnother(_ given: GivenDefault, than runbook: String) -> Self {
         self.warning(
             133,
-            "these defaults do not apply to '\(runbook)'",
-            at: name.span,
+            "these \(given.isFixed ? "fixed parameters" : "defaults") do not apply to '\(runbook)'",
+            at: given.runbook.span,
             help: "did you mean '\(runbook)'?"
         )
     }

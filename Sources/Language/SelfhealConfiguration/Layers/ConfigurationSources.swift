@@ -58,6 +58,8 @@ package struct LoadedConfiguration: Sendable {
     package var configuration: SelfhealConfiguration?
     /// The readable part of a configuration with errors, if at least its store is certain.
     package var partial: SelfhealConfiguration?
+    /// The access that the configuration grants, unless an error may hide a person.
+    package var access: AccessRules?
     /// The runbooks and zones that maintenance windows name, with their positions.
     package var windowNames = WindowNames()
     /// The sources of nodes that the configuration names, even if it has errors, which missing nodes can cause.

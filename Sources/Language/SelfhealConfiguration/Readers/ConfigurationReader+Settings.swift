@@ -6,7 +6,7 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// Reads the site values for runbooks: `settings.NAME` and parameter defaults.
+/// Reads the site values for runbooks: `settings.NAME`, parameter defaults and fixed parameters.
 extension ConfigurationReader {
     func givenSettings(_ reader: inout MappingReader) -> [GivenSetting] {
         let pairs = reader.named("settings", "a mapping of names to values") ?? []
@@ -20,8 +20,9 @@ extension ConfigurationReader {
         }
     }
 
-    func givenDefaults(_ root: inout MappingReader) -> [GivenDefault] {
-        let runbooks = root.named("defaults", "a mapping of runbooks to their parameters") ?? []
+    func givenValues(_ root: inout MappingReader, areFixed: Bool) -> [GivenDefault] {
+        let runbooks =
+            root.named(areFixed ? "fixed_parameters" : "defaults", "a mapping of runbooks to their parameters") ?? []
         return runbooks.flatMap { runbook, node -> [GivenDefault] in
             let help = "write \(runbook.value): { PARAMETER: VALUE }"
             guard
@@ -37,7 +38,12 @@ extension ConfigurationReader {
             }
             return (node.mapping ?? []).compactMap { pair in
                 reader.text(pair.value, pair.key.text).map { value in
-                    GivenDefault(runbook: runbook, name: Spanned(pair.key.text, at: pair.key.span), value: value)
+                    GivenDefault(
+                        runbook: runbook,
+                        name: Spanned(pair.key.text, at: pair.key.span),
+                        value: value,
+                        isFixed: areFixed
+                    )
                 }
             }
         }

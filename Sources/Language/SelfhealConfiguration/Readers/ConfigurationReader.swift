@@ -55,7 +55,8 @@ struct ConfigurationReader {
         site.storeDirectory = self.directories.resolve(site.storeDirectory)
         site = reader.table.applying(self.storedKeys(&reader), to: site)
         site.settings = self.givenSettings(&reader)
-        site.defaults = self.givenDefaults(&reader)
+        site.defaults = self.givenValues(&reader, areFixed: false)
+        site.fixedParameters = self.givenValues(&reader, areFixed: true)
         site.vault = reader.take("vault").flatMap(self.vault)
         site.consul = reader.take("consul").flatMap { self.consul($0).settings }
         site.people = self.people(&reader)
@@ -143,7 +144,7 @@ struct ConfigurationReader {
     private func security(_ root: inout MappingReader, _ site: inout SelfhealConfiguration, channels: [String]) {
         root.section("security") { security, _ in
             self.skip(UnsupportedKeys.security, &security)
-            site.permissions = self.permissions(&security)
+            site.permissions = self.permissions(&security, site)
             site.network = self.network(&security)
             site.audit = self.audit(&security, channels: channels)
             security.section("ssl") { ssl, _ in

@@ -105,7 +105,8 @@ struct SecretExtraction {
             return finder.ranges(key: key, isSecret: SecretFinder.isLikelySecret(name: key))
         }
         let isStored =
-            ["settings", "defaults", "services"].contains(section) || inNode == "labels" || inNode == "services"
+            ["settings", "defaults", "fixed_parameters", "services"].contains(section) || inNode == "labels"
+            || inNode == "services"
             || keys == ["kubernetes", "url"] || keys == ["endpoints", "proxy"]
         return isStored ? finder.ranges(key: key, isSecret: isSecret) : []
     }

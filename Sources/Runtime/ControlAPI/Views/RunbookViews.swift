@@ -66,6 +66,8 @@ package struct ValueField: Hashable, Sendable, Codable {
     package var description: String?
     /// The value of the earlier approvals, which later ones must repeat.
     package var agreed: String?
+    /// `true` if the configuration has fixed the parameter at its default.
+    package var isFixed: Bool?
 
     package init(
         name: String,
@@ -93,6 +95,7 @@ package struct ValueField: Hashable, Sendable, Codable {
         case defaultText = "default"
         case description = "description"
         case agreed = "agreed"
+        case isFixed = "fixed"
     }
 }
 

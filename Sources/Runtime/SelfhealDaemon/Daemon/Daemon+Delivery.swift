@@ -77,6 +77,7 @@ extension Daemon {
     func resolveAtStart() async {
         for problem in [
             DaemonProblem.listener, DaemonProblem.configuration, DaemonProblem.discovery, DaemonProblem.memory,
+            DaemonProblem.missingVoters,
         ] {
             await self.resolve(problem, "The daemon has restarted.")
         }

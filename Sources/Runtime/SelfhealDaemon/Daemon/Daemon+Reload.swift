@@ -15,7 +15,7 @@ import Synchronization
 extension Daemon {
     /// Reloads the configuration, and passes it to all monitors.
     ///
-    /// An invalid one changes nothing, and operators are notified.
+    /// An invalid one only removes access, and operators are notified.
     func reload() async {
         guard let source = self.dependencies.source else {
             return
@@ -25,7 +25,7 @@ extension Daemon {
             if case .failure(is ExternalLoad.Postponed) = result {
                 return
             }
-            return await self.keep("see standard error, or run 'selfheal config check'")
+            return await self.keep("see standard error, or run 'selfheal config check'" + self.withdrawAccess())
         }
         let old = self.engine.configuration
         do throws(EngineError) {
@@ -42,11 +42,12 @@ extension Daemon {
             try self.engine.reconfigure(configuration)
             self.listenerTLS.current.withLock { $0 = tls }
         } catch {
-            let reason = error.message
+            let reason = error.message + (await self.withdrawAccess())
             Task { await self.keep(reason) }
             return
         }
         source.adopted(configuration)
+        await self.applyRemovals()
         self.metrics.watch(configuration.spanningInventory)
         // Check for lost nodes before any trigger is evaluated on the remaining ones.
         let loss = await self.compareNodes()
@@ -63,6 +64,30 @@ extension Daemon {
             self.logQueued(loss.inventoryLossNotice)
         }
         await self.resolve(DaemonProblem.configuration, "The configuration was reloaded.")
+    }
+
+    /// Applies the removals in a refused configuration, and returns a remark about them for its notice.
+    private func withdrawAccess() async -> String {
+        guard let rules = self.dependencies.source?.access() else {
+            return ". 'people:' could not be read, so no access was removed"
+        }
+        let old = self.engine.configuration
+        guard self.engine.withdrawAccess(notIn: rules) else {
+            return ""
+        }
+        await self.applyRemovals()
+        await self.engine.recordConfiguration(replacing: old)
+        return ". The people, roles and permissions that it removes have been removed"
+    }
+
+    /// After a failure the people still have no access, and the next reload or daemon tries again.
+    private func applyRemovals() async {
+        do {
+            try await self.engine.applyRemovals()
+        } catch {
+            let reason = EngineError(describing: error).message
+            self.log(.error, "store", "cannot delete the credentials of removed people: \(reason)")
+        }
     }
 
     private func keep(_ reason: String) async {

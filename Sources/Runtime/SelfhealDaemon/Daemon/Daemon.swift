@@ -97,10 +97,9 @@ package struct Daemon: Sendable {
         package var adopted: @Sendable (SelfhealConfiguration) -> Void
         /// Without them the daemon creates no backups.
         package var backups: BackupInputs?
-        /// Returns the current failures of node discovery.
-        ///
-        /// It must not block.
-        package var discoveryProblems: @Sendable () -> [String]
+        package var discovery: DiscoveryStatus?
+        /// Returns the access that the last load found, even if it failed, or `nil` if that is unknown.
+        package var access: @Sendable () -> AccessRules?
 
         package init(
             loaded: String? = nil,
@@ -108,9 +107,11 @@ package struct Daemon: Sendable {
             load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Runbook]),
             adopted: @escaping @Sendable (SelfhealConfiguration) -> Void = { _ in },
             backups: BackupInputs? = nil,
-            discoveryProblems: @escaping @Sendable () -> [String] = { [] }
+            discovery: DiscoveryStatus? = nil,
+            access: @escaping @Sendable () -> AccessRules? = { nil }
         ) {
-            self.discoveryProblems = discoveryProblems
+            self.discovery = discovery
+            self.access = access
             self.backups = backups
             self.loaded = loaded
             self.state = state
@@ -233,6 +234,7 @@ package struct Daemon: Sendable {
     package func run() async throws {
         try await self.engine.pruneAlerts(olderThan: Self.alertMemory)
         await self.engine.recordConfiguration()
+        try await self.engine.applyRemovals()
         let loss = try await self.engine.compareNodes()
         var states: [(monitor: Daemon, machine: MonitorMachine, unfinished: [RunSummary])] = []
         for monitor in self.monitors {
@@ -366,6 +368,7 @@ package struct Daemon: Sendable {
         var marks = monitors.map { _ in MonitorCheckpoint() }
         var knownOffset = Milliseconds.zero
         var isDiscoveryFailing = false
+        var missingVoters: [String] = []
         var memory = MemoryGovernor()
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(500), clock: .continuous)
@@ -374,6 +377,7 @@ package struct Daemon: Sendable {
                 files.adopt(source.state())
             }
             await self.reportDiscovery(wasFailing: &isDiscoveryFailing)
+            await self.reportVanishedNodes(known: &missingVoters)
             await self.checkMemory(&memory)
             self.expireDebugOverride()
             let offset = self.engine.clock.offset

@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import RunVocabulary
+import SelfhealConfiguration
 
 /// A stored API token, sign-in link or session, with the digest of its secret.
 struct Credential: Hashable, Sendable, Codable {
@@ -32,6 +34,28 @@ struct Credential: Hashable, Sendable, Codable {
     /// The name of the credential in listings, which reveals nothing about the secret.
     var id: String {
         String(self.digest.suffix(Self.idLength))
+    }
+
+    var authentication: Principal.Authentication {
+        self.kind == .token ? .token(id: self.id) : .session(id: self.id)
+    }
+
+    /// Returns its holder with their present roles, or `nil` if the configuration has ended their access.
+    func holder(in configuration: SelfhealConfiguration) -> Principal? {
+        if let user = self.user {
+            guard let person = configuration.person(of: user) else {
+                return self.isListed ? nil : configuration.principal(unlisted: user, by: self.authentication)
+            }
+            return configuration.principal(remote: person.name, by: self.authentication)
+        }
+        if let name = self.certificate,
+            !configuration.people.contains(where: { $0.name == self.person && $0.certificate == name })
+        {
+            return nil
+        }
+        return self.isListed
+            ? configuration.principal(remote: self.person, by: self.authentication)
+            : .reader(self.person, by: self.authentication)
     }
 
     static func newSecret() -> Secret<String> {

@@ -20,17 +20,19 @@ struct CredentialService: Sendable {
     private static let labelLimit = 100
 
     private let stored: StoredList<Credential>
-    private let users: StoredList<ProviderUser>
-    private let audit: AuditTrail
+    let users: StoredList<ProviderUser>
+    let people: StoredList<KnownPerson>
+    let audit: AuditTrail
 
     init(audit: AuditTrail) {
         self.stored = StoredList(StateKeys.credentials, in: audit.store)
         self.users = StoredList(StateKeys.providerUsers, in: audit.store)
+        self.people = StoredList(StateKeys.people, in: audit.store)
         self.audit = audit
     }
 
     /// Changes the credentials, and records each one that is added or removed; without an actor, its holder acted.
-    private func change<Result: Sendable>(
+    func change<Result: Sendable>(
         by actor: PersonName?,
         _ body: @Sendable (inout [Credential]) throws -> Result
     ) async throws -> Result {
@@ -57,7 +59,7 @@ struct CredentialService: Sendable {
         }
     }
 
-    private var now: Instant {
+    var now: Instant {
         SystemWallClock().now
     }
 
@@ -69,6 +71,7 @@ struct CredentialService: Sendable {
         guard case .unixUser = principal.authentication else {
             throw ControlFailure(.forbidden, "credentials can be managed only on the daemon's machine")
         }
+        try await self.applyRemovals(of: configuration)
         let isOwn: @Sendable (Credential) -> Bool = {
             principal.isPrivileged || principal.isListed && $0.person == principal.name
         }
@@ -148,7 +151,8 @@ struct CredentialService: Sendable {
             if !principal.isPrivileged {
                 try principal.requireListed()
             }
-            return (principal.name, principal.isListed)
+            // A person need not have a 'unix_user' for the engine's user or root to name them.
+            return (principal.name, principal.isListed || configuration.people.contains { $0.name == principal.name })
         }
         guard principal.isPrivileged else {
             throw ControlFailure(
@@ -226,21 +230,20 @@ struct CredentialService: Sendable {
         else {
             return nil
         }
-        let authentication: Principal.Authentication = kind == .token ? .token(id: found.id) : .session(id: found.id)
-        if let user = found.user {
-            guard let person = configuration.person(of: user) else {
-                return found.isListed ? nil : configuration.principal(unlisted: user, by: authentication)
+        return found.holder(in: found.user == nil ? configuration : try await self.addingGroups(to: configuration))
+    }
+
+    /// Identifies the callers of open streams again; a caller whose access has ended is `nil`.
+    func current(_ principals: [Principal], in configuration: SelfhealConfiguration) async throws -> [Principal?] {
+        let (now, withGroups) = (self.now, try await self.addingGroups(to: configuration))
+        let valid = try await self.stored.elements().filter { $0.kind != .link && $0.expiresAt > now }
+        let credentials = Dictionary(valid.map { ($0.authentication, $0) }) { first, _ in first }
+        return principals.map { principal in
+            guard let found = credentials[principal.authentication] else {
+                return configuration.current(principal)
             }
-            return try await self.addingGroups(to: configuration).principal(remote: person.name, by: authentication)
+            return found.holder(in: found.user == nil ? configuration : withGroups)
         }
-        if let name = found.certificate,
-            !configuration.people.contains(where: { $0.name == found.person && $0.certificate == name })
-        {
-            return nil
-        }
-        return found.isListed
-            ? configuration.principal(remote: found.person, by: authentication)
-            : .reader(found.person, by: authentication)
     }
 
     func startSession(withLink code: Secret<String>) async throws -> Session? {

@@ -50,6 +50,22 @@ extension SelfhealConfiguration {
         }
     }
 
+    /// Identifies a caller again, or returns `nil` if that needs a stored credential or their access has ended.
+    func current(_ principal: Principal) -> Principal? {
+        switch principal.authentication {
+        case .unixUser(let account):
+            self.principal(
+                unixUser: account,
+                isEngineUser: principal.isEngineUser,
+                isPrivileged: principal.isPrivileged
+            )
+        case .certificate(let name)
+        where self.people.contains(where: { $0.name == principal.name && $0.certificate == name }):
+            self.principal(remote: principal.name, by: principal.authentication)
+        case .certificate, .token, .session, .slack, .anonymous: nil
+        }
+    }
+
     /// Returns `nil` without `security.rbac`.
     func permissions(of roles: [String]) -> [Permission]? {
         self.permissions.map { granted in roles.flatMap { granted[$0] ?? [] } }

@@ -60,7 +60,9 @@ extension SelfhealConfiguration {
             isEngineUser: false,
             isPrivileged: false,
             permissions: [Permission.Action.read, .audit].flatMap { action in
-                granted.filter { $0.allows(action, on: nil) }.map { Permission(action, on: $0.resource) }
+                granted.filter { $0.allows(action, on: nil) }.map {
+                    Permission(action, on: $0.resource, in: $0.cluster)
+                }
             }
         )
     }

@@ -88,6 +88,13 @@ extension RunBinding {
     }
 }
 
+extension SelfhealConfiguration {
+    /// Returns the names of a run's clusters, in each of which a caller needs a permission to act on the run.
+    func clusterNames(of binding: RunBinding) -> [String] {
+        RunClusters(of: binding).names(in: self)
+    }
+}
+
 extension Inventory {
     /// Returns the homes of the nodes' clusters and of this one, in order.
     fileprivate func homes(of nodes: [NodeName]) -> [String?] {

@@ -7,6 +7,7 @@ import RunPlan
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
+import SocketAPI
 import Synchronization
 
 /// Streams lines of the daemon's log, or returns `nil` if too many clients follow it.
@@ -44,7 +45,8 @@ extension Engine: ControlAPI {
     {
         let operators = OperatorService(
             configuration: try await self.configurationWithGroups(),
-            acknowledge: self.pendingPages.acknowledge
+            acknowledge: self.pendingPages.acknowledge,
+            withdrawn: self.credentials.withdrawnApprovals
         )
         return try await self.reaching(run) { try await operators.perform(request, as: principal, on: $0) }
     }
@@ -57,7 +59,13 @@ extension Engine: ControlAPI {
             return try await self.debug(request, as: principal)
         }
         if case .why(let runbook, let cluster) = request, self.monitor(.main) != nil {
-            try principal.require(.read, on: runbook ?? Permission.everything)
+            var scope = Permission.Scope.allClusters
+            if cluster != nil || !self.configuration.hasSeveralClusters,
+                let selected = try? self.configuration.cluster(named: cluster)
+            {
+                scope = .cluster(selected.inventory.clusterName)
+            }
+            try principal.require(.read, on: runbook ?? Permission.everything, in: scope)
             return .explanation(try await self.explain(runbook, inCluster: cluster))
         }
         do {
@@ -120,7 +128,10 @@ extension Engine: ControlAPI {
         guard let lines = reader(request) else {
             throw ControlFailure(.unavailable, "too many clients are following the log; try again without '--follow'")
         }
-        return lines
+        return lines.mapped { line in
+            let mayRead = self.configuration.current(principal)?.may(.read, on: Permission.everything) ?? false
+            return mayRead ? line : nil
+        }
     }
 
     /// Makes the daemon's log available to `selfheal logs`.

@@ -8,6 +8,7 @@ import RunReports
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
+import SocketAPI
 import Synchronization
 
 /// A manual run that is being passed to the daemon.
@@ -22,7 +23,17 @@ package struct ManualRun: Sendable {
 /// Accepts manual runs while the daemon is running.
 extension Engine {
     package func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
-        await self.start(order, named: nil, as: principal)
+        let progress = await self.start(order, named: nil, as: principal)
+        let mayFollow: @Sendable (Principal) -> Bool = { [runbook = order.plan.runbook] in
+            $0.isListed && $0.may(.start, on: runbook, in: .anyCluster)
+        }
+        guard !principal.isPrivileged, mayFollow(principal) else {
+            return progress
+        }
+        let removal = ControlFailure(.forbidden, "the access of \(principal.name) was removed; the run continues")
+        return progress.mapped { update in
+            self.configuration.current(principal).map(mayFollow) == true ? update : .refused(removal)
+        }
     }
 
     /// Starts a run with a given id, or with a new one.
@@ -72,7 +83,7 @@ extension Engine {
         _ watch: AttachedDaemon
     ) async throws(ControlFailure) -> RunBinding {
         try principal.requireOperator()
-        try principal.require(.start, on: order.plan.runbook)
+        try principal.require(.start, on: order.plan.runbook, in: .anyCluster)
         let settled = ResolvedPlan(order.plan, by: configuration)
         guard !settled.diagnostics.hasErrors else {
             throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))
@@ -91,7 +102,7 @@ extension Engine {
         guard principal.isPrivileged || (order.secrets ?? [:]).isEmpty else {
             throw ControlFailure(.forbidden, "only the engine's user may start a runbook that has secret parameters")
         }
-        if let mismatch = order.mismatch {
+        if let mismatch = order.mismatch ?? settled.plan.refusalToOverride(with: order.parameters) {
             throw ControlFailure(.invalid, mismatch)
         }
         let binding = RunBinding(
@@ -103,6 +114,7 @@ extension Engine {
             requesterMayApprove: configuration.requesterMayApprove,
             secrets: order.secrets
         )
+        try principal.require(.start, on: order.plan.runbook, inEach: configuration.clusterNames(of: binding))
         let fit = Preflight(
             PlanPreview(of: binding),
             of: binding,

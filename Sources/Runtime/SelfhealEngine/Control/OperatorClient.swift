@@ -186,9 +186,14 @@ package struct OperatorClient: Sendable {
             return try await StoreAccess.using(self.configuration, for: .writing) { store in
                 let run = RunID(try await store.findRun(request.run).id)
                 let audit = try AuditTrail(store: store, configuration: self.configuration)
+                let credentials = CredentialService(audit: audit)
+                if case .vote = request {
+                    try await credentials.applyRemovals(of: self.configuration)
+                }
                 let operatorService = OperatorService(
-                    configuration: try await CredentialService(audit: audit).addingGroups(to: self.configuration),
-                    acknowledge: PendingPages(audit: audit, dispatcher: nil).acknowledge
+                    configuration: try await credentials.addingGroups(to: self.configuration),
+                    acknowledge: PendingPages(audit: audit, dispatcher: nil).acknowledge,
+                    withdrawn: credentials.withdrawnApprovals
                 )
                 let principal = self.configuration.localPrincipal
                 var answer = try await OperatorAnswer {

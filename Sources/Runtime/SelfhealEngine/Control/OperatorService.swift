@@ -36,10 +36,19 @@ package struct OperatorService: Sendable {
     /// If the last argument is set, it refuses a person to whom none of the pages is addressed.
     package typealias Acknowledge = @Sendable (RunID, PersonName, String, _ onlyIfPaged: Bool) async throws -> Bool
 
+    /// Returns the approvals at a run's open gates whose voters have been removed since.
+    package typealias Withdrawn = @Sendable (RunMachine) async throws -> WithdrawnApprovals
+
     private let configuration: SelfhealConfiguration
+    private let withdrawn: Withdrawn
     private let acknowledge: Acknowledge
 
-    package init(configuration: SelfhealConfiguration, acknowledge: @escaping Acknowledge) {
+    package init(
+        configuration: SelfhealConfiguration,
+        acknowledge: @escaping Acknowledge,
+        withdrawn: @escaping Withdrawn
+    ) {
+        self.withdrawn = withdrawn
         self.acknowledge = acknowledge
         self.configuration = configuration
     }
@@ -53,7 +62,9 @@ package struct OperatorService: Sendable {
         on run: any ReachableRun
     ) async throws -> ControlResult {
         if !principal.may(request.action, on: Permission.everything) {
-            try principal.require(request.action, on: try await run.machine().binding.plan.runbook)
+            let binding = try await run.machine().binding
+            let clusters = self.configuration.clusterNames(of: binding)
+            try principal.require(request.action, on: binding.plan.runbook, inEach: clusters)
         }
         switch request {
         case .question(_, let step):
@@ -81,8 +92,9 @@ package struct OperatorService: Sendable {
             try principal.requireOperator()
             let machine = try await run.machine()
             let caller = Person(name: principal.name, roles: principal.roles)
+            let clusters = self.configuration.clusterNames(of: machine.binding)
             let isResponsible =
-                principal.may(.cancel, on: machine.binding.plan.runbook)
+                principal.may(.cancel, on: machine.binding.plan.runbook, inEach: clusters)
                 || machine.openGates.contains { $0.gate.from.contains(where: caller.fits) }
             let wasPaging = try await self.acknowledge(run.id, principal.name, because, !isResponsible)
             return .acknowledged(run.id, wasPaging: wasPaging)
@@ -132,7 +144,8 @@ package struct OperatorService: Sendable {
         let machine = try await run.machine()
         var open = try choice.gate(in: machine, of: run.id)
         let gate = open.gate
-        let voided = self.configuration.ineligibleApprovers(of: open)
+        let withdrawn = try await self.withdrawn(machine)
+        let voided = self.configuration.ineligibleApprovers(of: open, in: machine.binding, withdrawn: withdrawn)
         open.void(voided)
         // Not journaled: in a journal, a vote that matches no gate is an error.
         guard choice.digest.map(gate.hasDigest) ?? true else {
@@ -239,10 +252,25 @@ package struct OperatorService: Sendable {
 }
 
 extension SelfhealConfiguration {
-    /// Returns the people who approved a gate and have since been removed, or have lost the role that it asks for.
-    func ineligibleApprovers(of open: ApprovalGate) -> [PersonName] {
+    /// Returns the people who approved a gate and have since been removed, or have lost its role or the permission to approve.
+    func ineligibleApprovers(
+        of open: ApprovalGate,
+        in binding: RunBinding,
+        withdrawn: WithdrawnApprovals
+    ) -> [PersonName] {
         open.grantedBy.filter { name in
-            !self.people.contains { $0.name == name && open.gate.from.contains(where: $0.fits) }
+            guard let person = self.people.first(where: { $0.name == name }),
+                open.gate.from.contains(where: person.fits), withdrawn[open.gate.step]?.contains(name) != true
+            else {
+                return true
+            }
+            // The permissions of a person were not checked if another user voted in their name.
+            guard !self.allowsSpeakingForOthers, let granted = self.permissions(of: person.roles) else {
+                return false
+            }
+            return !self.clusterNames(of: binding).allSatisfy { cluster in
+                granted.contains { $0.allows(.approve, on: binding.plan.runbook, in: .cluster(cluster)) }
+            }
         }
     }
 }

@@ -15,6 +15,7 @@ package enum DaemonProblem {
     package static let listener = "listener"
     package static let configuration = "configuration"
     package static let discovery = "discovery"
+    package static let missingVoters = "missing-voters"
     package static let memory = "memory"
     package static let inventoryLoss = "inventory-loss"
 }

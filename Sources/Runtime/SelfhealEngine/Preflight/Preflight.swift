@@ -39,7 +39,17 @@ package struct Preflight {
     /// The entries in runbook order.
     package var mismatches: [PreflightProblem] {
         self.binding.plan.selections.flatMap(self.mismatches) + self.unknownClusters
-            + self.preview.steps.flatMap(self.mismatches)
+            + self.preview.steps.flatMap(self.mismatches) + self.overridingCalls
+    }
+
+    private var overridingCalls: [PreflightProblem] {
+        self.preview.overridingCalls.map {
+            PreflightProblem(
+                place: $0.place,
+                message: $0.reason,
+                help: "pass the fixed value, or leave the parameter out"
+            )
+        }
     }
 
     // MARK: Nodes

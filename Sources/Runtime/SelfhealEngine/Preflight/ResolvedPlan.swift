@@ -6,7 +6,7 @@ import RunVocabulary
 package import RunbookSource
 package import SelfhealConfiguration
 
-/// A plan with a configuration's settings and defaults applied.
+/// A plan with a configuration's settings, defaults and fixed parameters applied.
 package struct ResolvedPlan: Sendable {
     package let plan: Plan
     /// The configuration's problems that affect this runbook.
@@ -36,7 +36,23 @@ package struct ResolvedPlan: Sendable {
                 diagnostics.append(.unreadSetting(setting.name, runbook: plan.runbook, known: open))
             }
         }
-        diagnostics += Self.give(configuration.defaults, configuration.secrets, to: &settled)
+        diagnostics += Self.give(
+            configuration.defaults,
+            configuration.secrets,
+            to: &settled.parameters,
+            of: plan.runbook
+        )
+        if !configuration.fixedParameters.isEmpty {
+            settled.changeParameters { runbook, parameters in
+                let found = Self.give(
+                    configuration.fixedParameters,
+                    configuration.secrets,
+                    to: &parameters,
+                    of: runbook
+                )
+                diagnostics += found.filter { !diagnostics.contains($0) }
+            }
+        }
         Self.applyDetectionThreshold(to: &settled)
         self.plan = settled
         self.diagnostics = diagnostics.inSourceOrder()
@@ -59,22 +75,24 @@ package struct ResolvedPlan: Sendable {
     private static func give(
         _ defaults: [GivenDefault],
         _ secrets: ConfiguredSecrets,
-        to plan: inout Plan
+        to parameters: inout [PlanParameter],
+        of runbook: String
     ) -> [Diagnostic] {
-        let own = defaults.filter { $0.runbook.value == plan.runbook }
+        let own = defaults.filter { $0.runbook.value == runbook }
         guard !own.isEmpty else {
-            let near = defaults.first { DidYouMean.typo(for: $0.runbook.value, among: [plan.runbook]) != nil }
-            return near.map { [.defaultsOfAnother($0.runbook, than: plan.runbook)] } ?? []
+            let near = defaults.first { DidYouMean.typo(for: $0.runbook.value, among: [runbook]) != nil }
+            return near.map { [.defaultsOfAnother($0, than: runbook)] } ?? []
         }
         return own.compactMap { given in
-            guard let index = plan.parameters.firstIndex(where: { $0.name == given.name.value }) else {
-                return .defaultOfNothing(given, known: plan.parameters.map(\.name))
+            guard let index = parameters.firstIndex(where: { $0.name == given.name.value }) else {
+                return .defaultOfNothing(given, known: parameters.map(\.name))
             }
-            let text = secrets.text(given.value.value, as: plan.parameters[index].kind)
-            guard let value = ParameterText.fact(text, of: plan.parameters[index].kind) else {
-                return .badDefault(given, plan.parameters[index].kind)
+            let text = secrets.text(given.value.value, as: parameters[index].kind)
+            guard let value = ParameterText.fact(text, of: parameters[index].kind) else {
+                return .badDefault(given, parameters[index].kind)
             }
-            plan.parameters[index].defaultValue = value
+            parameters[index].defaultValue = value
+            parameters[index].isFixed = given.isFixed ? true : nil
             return nil
         }
     }

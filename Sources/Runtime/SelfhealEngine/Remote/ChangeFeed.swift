@@ -15,6 +15,9 @@ actor ChangeFeed {
         var freezes: Freezes
     }
 
+    /// Returns the present rights of each caller, or `nil` for one whose access has ended.
+    typealias Identify = @Sendable ([Principal]) async throws -> [Principal?]
+
     /// The number of unread batches after which a client is disconnected.
     private static let backlog = 40
     private static let interval = Duration.milliseconds(250)
@@ -23,8 +26,19 @@ actor ChangeFeed {
     private static let groupPause = Duration.milliseconds(2)
 
     private struct Client {
-        let principal: Principal
+        var principal: Principal
         let stream: AsyncStream<[EncodedChange]>.Continuation
+    }
+
+    private struct Item {
+        let change: EncodedChange
+        /// The resource that a client must be allowed to read, or `nil` for any.
+        let resource: String?
+        var clusters: [String] = []
+
+        func isVisible(to principal: Principal) -> Bool {
+            self.resource.map { principal.may(.read, on: $0, inEach: self.clusters) } ?? true
+        }
     }
 
     private var clients: [Int: Client] = [:]
@@ -34,7 +48,8 @@ actor ChangeFeed {
     /// `read` takes the ids of the runs that were unfinished, so that their ends are included.
     func subscribe(
         _ principal: Principal,
-        read: @escaping @Sendable (_ following: [String]) async throws -> Snapshot
+        read: @escaping @Sendable (_ following: [String]) async throws -> Snapshot,
+        identify: @escaping Identify
     ) async throws -> AsyncStream<[EncodedChange]> {
         let first = self.isPolling ? nil : try await read([])
         guard self.clients.count < Engine.eventStreamLimit else {
@@ -52,7 +67,7 @@ actor ChangeFeed {
         continuation.onTermination = { _ in Task { await self.remove(number) } }
         if let first, !self.isPolling {
             self.isPolling = true
-            Task { await self.poll(after: first, read) }
+            Task { await self.poll(after: first, read, identify) }
         }
         return stream
     }
@@ -61,23 +76,29 @@ actor ChangeFeed {
         self.clients[client] = nil
     }
 
-    private func poll(after first: Snapshot, _ read: @Sendable ([String]) async throws -> Snapshot) async {
+    private func poll(
+        after first: Snapshot,
+        _ read: @Sendable ([String]) async throws -> Snapshot,
+        _ identify: Identify
+    ) async {
         var old = first
         while !self.clients.isEmpty {
             try? await Task.sleep(for: Self.interval, clock: .continuous)
-            guard let new = try? await read(old.runs.filter { $0.outcome == nil }.map(\.run)) else {
+            guard let new = try? await read(old.runs.filter { $0.outcome == nil }.map(\.run)),
+                (try? await self.checkAccess(identify)) != nil
+            else {
                 // Clients reconnect, and then get the store's error.
                 break
             }
             let known = Set(old.runs)
-            var changes: [(change: EncodedChange, resource: String?)] = new.runs.filter { !known.contains($0) }.map {
-                (EncodedChange(Change(kind: "run", run: $0)), $0.runbook)
+            var changes = new.runs.filter { !known.contains($0) }.map {
+                Item(change: EncodedChange(Change(kind: "run", run: $0)), resource: $0.runbook, clusters: $0.clusters)
             }
             if new.health != old.health {
-                changes.append((EncodedChange(Change(kind: "nodes")), Engine.nodesResource))
+                changes.append(Item(change: EncodedChange(Change(kind: "nodes")), resource: Engine.nodesResource))
             }
             if new.freezes != old.freezes {
-                changes.append((EncodedChange(Change(kind: "freezes")), nil))
+                changes.append(Item(change: EncodedChange(Change(kind: "freezes")), resource: nil))
             }
             await self.send(changes)
             old = new
@@ -88,9 +109,22 @@ actor ChangeFeed {
         self.isPolling = false
     }
 
-    private func send(_ changes: [(change: EncodedChange, resource: String?)]) async {
+    /// Disconnects the clients whose access has ended, and gives the others their present permissions.
+    private func checkAccess(_ identify: Identify) async throws {
+        let clients = Array(self.clients)
+        for ((number, client), current) in zip(clients, try await identify(clients.map(\.value.principal))) {
+            if let current, current.may(.read, on: nil) {
+                self.clients[number]?.principal = current
+            } else {
+                self.clients[number] = nil
+                client.stream.finish()
+            }
+        }
+    }
+
+    private func send(_ changes: [Item]) async {
         for (index, client) in self.clients.values.enumerated() where !changes.isEmpty {
-            let batch = changes.filter { client.principal.may(.read, on: $0.resource) }.map(\.change)
+            let batch = changes.filter { $0.isVisible(to: client.principal) }.map(\.change)
             if !batch.isEmpty, case .dropped = client.stream.yield(batch) {
                 client.stream.finish()
             }

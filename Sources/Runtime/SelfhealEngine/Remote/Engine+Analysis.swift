@@ -47,7 +47,8 @@ extension Engine {
             runbook,
             RunOptions(cluster: options.cluster, parameters: options.parameters)
         )
-        let nodes = principal.may(.read, on: Self.nodesResource) ? try await self.nodes(as: principal) : []
+        let nodes =
+            principal.may(.read, on: Self.nodesResource, in: .anyCluster) ? try await self.nodes(as: principal) : []
         let down = Set(nodes.filter { $0.health == "down" }.map(\.name))
         return try await self.simulator.simulate(self.input(of: subject, as: principal), options, down: down)
     }
@@ -57,7 +58,7 @@ extension Engine {
         guard case .runbook(let name, _) = subject else {
             return try await self.input(of: subject, as: principal).plan
         }
-        try principal.require(.read, on: name)
+        try principal.require(.read, on: name, in: .anyCluster)
         return try self.copies(of: name)[0].plan
     }
 
@@ -70,15 +71,13 @@ extension Engine {
             try principal.require(.read, on: nil)
             return try await ControlFailure.describing {
                 let summary = try await self.store.findRun(id)
-                try principal.require(.read, on: summary.runbook)
+                try principal.require(.read, on: summary.runbook, inEach: try await self.entry(of: summary).clusters)
                 let binding = try await self.store.binding(of: RunID(summary.id))
                 return AnalysisInput(plan: binding.plan, parameters: binding.parameters, inventory: binding.inventory)
             }
         case .runbook(let name, let options):
-            try principal.require(.read, on: name)
-            let order = try self.order(name, options)
-            let inventory = try self.configuration.cluster(named: order.cluster).inventory(for: order.plan)
-            return AnalysisInput(plan: order.plan, parameters: order.parameters, inventory: inventory)
+            let binding = try self.binding(toRead: name, options, as: principal)
+            return AnalysisInput(plan: binding.plan, parameters: binding.parameters, inventory: binding.inventory)
         }
     }
 }

@@ -37,9 +37,12 @@ extension Engine: RemoteControl {
     }
 
     package func nodes(as principal: Principal) async throws(ControlFailure) -> [NodeStatus] {
-        try principal.require(.read, on: Self.nodesResource)
+        try principal.require(.read, on: Self.nodesResource, in: .anyCluster)
         let health = self.monitor(.main)?.health() ?? [:]
-        return self.configuration.clusters.flatMap { cluster in
+        let readable = self.configuration.clusters.filter {
+            principal.may(.read, on: Self.nodesResource, in: .cluster($0.clusterName))
+        }
+        return readable.flatMap { cluster in
             cluster.nodes.map { node in
                 NodeStatus(
                     name: node.name.text,
@@ -63,7 +66,11 @@ extension Engine: RemoteControl {
     package func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<[EncodedChange]> {
         try principal.require(.read, on: nil)
         return try await ControlFailure.describing {
-            try await self.changeFeed.subscribe(principal) { try await self.snapshot(following: $0) }
+            try await self.changeFeed.subscribe(
+                principal,
+                read: { try await self.snapshot(following: $0) },
+                identify: { try await self.credentials.current($0, in: self.configuration) }
+            )
         }
     }
 

@@ -14,7 +14,7 @@ extension Engine {
     private static let maxPage = 500
 
     package func runs(_ query: RunQuery, as principal: Principal) async throws(ControlFailure) -> RunPage {
-        try principal.require(.read, on: query.runbook)
+        try principal.require(.read, on: query.runbook, in: .anyCluster)
         let limit = query.limit ?? Self.usualPage
         guard (1...Self.maxPage).contains(limit) else {
             throw ControlFailure(.invalid, "'limit' must be 1 to \(Self.maxPage)")
@@ -35,7 +35,10 @@ extension Engine {
             }
             // The cluster is not a column, so a page that is filtered by it can be short.
             return RunPage(
-                runs: runs.filter { cluster.map($0.clusters.contains) ?? true },
+                runs: runs.filter {
+                    (cluster.map($0.clusters.contains) ?? true)
+                        && principal.may(.read, on: $0.runbook, inEach: $0.clusters)
+                },
                 next: found.count > limit ? runs.last?.run : nil
             )
         }
@@ -45,13 +48,18 @@ extension Engine {
         try principal.require(.read, on: nil)
         return try await ControlFailure.describing {
             let summary = try await self.store.findRun(id)
-            try principal.require(.read, on: summary.runbook)
+            let entry = try await self.entry(of: summary)
+            try principal.require(.read, on: summary.runbook, inEach: entry.clusters)
             let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
-            var detail = view.detail(of: try await self.entry(of: summary), from: line)
+            var detail = view.detail(of: entry, from: line)
             detail.cause = try await self.store.value(for: StateKeys.cause(ofRun: summary.id))
             detail.diagnosis = detail.cause == nil ? nil : try await self.diagnosisDetail(of: RunID(summary.id))
             detail.isPaging = try await self.pendingPages.exist(for: RunID(summary.id))
-            detail.gates = view.gates(for: principal, in: try await self.configurationWithGroups())
+            detail.gates = view.gates(
+                for: principal,
+                in: try await self.configurationWithGroups(),
+                withdrawn: try await self.credentials.withdrawnApprovals(in: view.machine)
+            )
             return detail
         }
     }

@@ -22,12 +22,14 @@ extension Engine {
 
     package func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry] {
         try principal.require(.read, on: nil)
-        return Dictionary(grouping: self.loadedRunbooks, by: \.plan.runbook).filter { principal.may(.read, on: $0.key) }
-            .map { self.entry(of: $0.value, for: principal) }.sorted { $0.name < $1.name }
+        return Dictionary(grouping: self.loadedRunbooks, by: \.plan.runbook).filter {
+            principal.may(.read, on: $0.key, in: .anyCluster)
+        }
+        .map { self.entry(of: $0.value, for: principal) }.sorted { $0.name < $1.name }
     }
 
     package func runbook(_ name: String, as principal: Principal) async throws(ControlFailure) -> RunbookDetail {
-        try principal.require(.read, on: name)
+        try principal.require(.read, on: name, in: .anyCluster)
         let copies = try self.copies(of: name)
         let plan = copies[0].plan
         return RunbookDetail(
@@ -43,25 +45,34 @@ extension Engine {
         _ options: RunOptions,
         as principal: Principal
     ) async throws(ControlFailure) -> PlanOutline {
-        try principal.require(.read, on: runbook)
-        let order = try self.order(runbook, options)
-        let inventory = try self.configuration.cluster(named: order.cluster).inventory(for: order.plan)
-        let preview = PlanPreview(
-            of: RunBinding(
-                run: "plan",
-                plan: order.plan,
-                parameters: order.parameters,
-                inventory: inventory,
-                requestedBy: principal.name
-            )
-        )
+        let binding = try self.binding(toRead: runbook, options, as: principal)
+        let preview = PlanPreview(of: binding)
         return PlanOutline(
             runbook: runbook,
-            digest: order.plan.digest,
+            digest: binding.plan.digest,
             bestMilliseconds: preview.shortest.count,
             worstMilliseconds: preview.worstMilliseconds,
-            steps: preview.steps.map { StepOutline($0, in: order.plan) }
+            steps: preview.steps.map { StepOutline($0, in: binding.plan) }
         )
+    }
+
+    /// Binds a runbook for a preview, if the caller may read it in each cluster that it selects from.
+    func binding(
+        toRead runbook: String,
+        _ options: RunOptions,
+        as principal: Principal
+    ) throws(ControlFailure) -> RunBinding {
+        try principal.require(.read, on: runbook, in: .anyCluster)
+        let (order, configuration) = (try self.order(runbook, options), self.configuration)
+        let binding = RunBinding(
+            run: "plan",
+            plan: order.plan,
+            parameters: order.parameters,
+            inventory: try configuration.cluster(named: order.cluster).inventory(for: order.plan),
+            requestedBy: principal.name
+        )
+        try principal.require(.read, on: runbook, inEach: configuration.clusterNames(of: binding))
+        return binding
     }
 
     package func start(
@@ -70,7 +81,7 @@ extension Engine {
         idempotencyKey: String?,
         as principal: Principal
     ) async throws(ControlFailure) -> RunEntry {
-        try principal.require(.start, on: runbook)
+        try principal.require(.start, on: runbook, in: .anyCluster)
         let order = try self.order(runbook, options)
         if let secret = order.plan.parameters.first(where: { $0.kind == .secret }) {
             throw ControlFailure(
@@ -132,13 +143,17 @@ extension Engine {
 
     private func entry(of copies: [LoadedRunbook], for principal: Principal) -> RunbookEntry {
         let plan = copies[0].plan
+        let clusters = self.clusters(servedBy: copies).filter {
+            plan.spansClusters || principal.may(.read, on: plan.runbook, in: .cluster($0))
+        }
         return RunbookEntry(
             name: plan.runbook,
             title: plan.title,
             severity: plan.severity.rawValue,
             autonomy: copies[0].scope == nil ? "manual" : plan.autonomy.rawValue,
-            clusters: self.clusters(servedBy: copies),
-            mayStart: principal.may(.start, on: plan.runbook) && !plan.parameters.contains { $0.kind == .secret }
+            clusters: clusters,
+            mayStart: principal.may(.start, on: plan.runbook, in: .anyCluster)
+                && !plan.parameters.contains { $0.kind == .secret }
         )
     }
 
@@ -184,6 +199,9 @@ extension Engine {
                 )
             }
             values[parameter.name] = value
+        }
+        if let refusal = plan.refusalToOverride(with: values) {
+            throw ControlFailure(.invalid, refusal)
         }
         var order = ManualRunOrder(
             plan: plan,

@@ -53,6 +53,7 @@ extension ValueField {
             defaultText: parameter.defaultValue?.text,
             description: parameter.description
         )
+        self.isFixed = parameter.isFixed
     }
 
     init(_ input: ApprovalInput, agreed: String?) {

@@ -132,14 +132,19 @@ struct RunView: Sendable {
 
     // MARK: Gates
 
-    func gates(for principal: Principal, in configuration: SelfhealConfiguration) -> [GateDetail] {
+    func gates(
+        for principal: Principal,
+        in configuration: SelfhealConfiguration,
+        withdrawn: WithdrawnApprovals
+    ) -> [GateDetail] {
         guard !self.machine.openGates.isEmpty else {
             return []
         }
         let preview = PlanPreview(of: self.machine.binding)
+        let clusters = configuration.clusterNames(of: self.machine.binding)
         return self.machine.openGates.map { open in
             var open = open
-            open.void(configuration.ineligibleApprovers(of: open))
+            open.void(configuration.ineligibleApprovers(of: open, in: self.machine.binding, withdrawn: withdrawn))
             let (gate, agreed) = (open.gate, open.agreed.texts)
             return GateDetail(
                 step: gate.step.text,
@@ -153,7 +158,7 @@ struct RunView: Sendable {
                 inputs: gate.inputs.map { ValueField($0, agreed: agreed[$0.name]) },
                 steps: self.steps(after: gate, in: preview),
                 worstMilliseconds: preview.worstMilliseconds,
-                obstacle: self.obstacle(for: principal, at: open)
+                obstacle: self.obstacle(for: principal, at: open, in: clusters)
             )
         }
     }
@@ -174,10 +179,10 @@ struct RunView: Sendable {
         }.map { StepOutline($0, in: plan) }
     }
 
-    private func obstacle(for principal: Principal, at open: ApprovalGate) -> String? {
+    private func obstacle(for principal: Principal, at open: ApprovalGate, in clusters: [String]) -> String? {
         do throws(ControlFailure) {
             try principal.requireListed()
-            try principal.require(.approve, on: self.machine.binding.plan.runbook)
+            try principal.require(.approve, on: self.machine.binding.plan.runbook, inEach: clusters)
         } catch {
             return error.text
         }

@@ -21,6 +21,8 @@ enum StateKeys {
     static let credentials = StateKey<[Credential]>(json: "credentials")
     /// The latest sign-in of each listed person at the identity provider.
     static let providerUsers = StateKey<[ProviderUser]>(json: "oidc users")
+    /// The people that the configuration lists or has listed.
+    static let people = StateKey<[KnownPerson]>(json: "people")
     static let idempotencyKeys = StateKey<[KeyedStart]>(json: "idempotency keys")
 
     /// The audit log's Merkle tree at the last checkpoint.

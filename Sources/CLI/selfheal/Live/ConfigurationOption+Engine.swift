@@ -1,0 +1,41 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Glibc
+import NodeDiscovery
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// The duties of a daemon that a command takes on while it is the store's engine.
+extension ConfigurationOption {
+    /// Saves the discovered nodes, and applies removals of access from the files until the task is cancelled.
+    func accompany(_ engine: Engine) -> Task<Void, Never> {
+        Self.discovery.saveAnswers()
+        return Task {
+            var status = stat()
+            // A pipe can be read only once.
+            guard !engine.configuration.people.isEmpty, stat(self.resolvedPath, &status) == 0,
+                status.st_mode & S_IFMT == S_IFREG
+            else {
+                return
+            }
+            try? await engine.applyRemovals()
+            var (files, read, previous) = ([self.resolvedPath], [String](), [String]())
+            while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
+                let marks = files.map(ServiceFiles.mark)
+                defer { previous = marks }
+                // A file that has changed since the last check may be half written.
+                guard marks != read, marks == previous else {
+                    continue
+                }
+                read = marks
+                let loaded = try? self.loadFiles(leavingOutIncompleteChannels: true, needsCurrentNodes: false)
+                files = loaded?.sought ?? files
+                if let rules = loaded?.access, engine.withdrawAccess(notIn: rules) {
+                    // The run reports a failure of the store.
+                    try? await engine.applyRemovals()
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,32 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+extension PlanParameter {
+    /// Returns the reason why a fixed parameter cannot have another value.
+    package func refusalToOverride(in runbook: String) -> String {
+        "the parameter '\(self.name)' of '\(runbook)' is fixed at '\(self.defaultValue?.text ?? "")' by "
+            + "'fixed_parameters' in the configuration, and cannot be overridden"
+    }
+}
+
+extension Plan {
+    /// Returns the reason why a run cannot start if one of the values differs from a fixed parameter, or `nil`.
+    package func refusalToOverride(with values: [String: Fact]) -> String? {
+        self.parameters.first { $0.isFixed == true && values[$0.name] != $0.defaultValue }?
+            .refusalToOverride(in: self.runbook)
+    }
+
+    /// Changes the parameters of this runbook and of each one that it calls.
+    package mutating func changeParameters(_ change: (_ runbook: String, inout [PlanParameter]) -> Void) {
+        let name = self.runbook
+        change(name, &self.parameters)
+        for region in self.regions.indices {
+            for state in self.regions[region].states.indices {
+                if case .call(var action) = self.regions[region].states[state].action {
+                    change(action.runbook, &action.parameters)
+                    self.regions[region].states[state].action = .call(action)
+                }
+            }
+        }
+    }
+}
