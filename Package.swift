@@ -445,7 +445,7 @@ let package = Package(
             "CompatibilityTests",
             [
                 "Monitoring", "RunCore", "RunPlan", "RunStorage", "RunTestSupport", "RunVocabulary", "SQLiteStorage",
-                "SelfhealEngine", "selfheal",
+                "SelfhealEngine", "TestSupport", "selfheal",
             ],
             exclude: ["Fixtures"]
         ),

@@ -6,12 +6,22 @@ import Testing
 
 @Suite struct ReleasedInterfaceTests {
     @Test func `everything in the released interface still exists`() async throws {
-        let manifest = try String(contentsOfFile: "\(ReleasedStore.fixtures)/interface.txt", encoding: .utf8)
+        let manifest = try ReleasedStore.Release.allCases.map {
+            try String(contentsOfFile: "\($0.fixtures)/interface.txt", encoding: .utf8)
+        }.joined()
         let script = "\(Selfheal.repository)/scripts/list-interface"
         let listing = try await Running([Selfheal.path, Selfheal.repository], program: script).end()
         try #require(listing.status == 0, "\(listing.complaint)")
         let current = Set(listing.output.split(separator: "\n"))
         let missing = manifest.split(separator: "\n").filter { !current.contains($0) }
         #expect(missing == [], "These were released. Keep them working, and add the new name as an alias.")
+    }
+
+    @Test func `the released runbooks still pass their checks and their tests`() async throws {
+        let fixture = try await ReleasedStore("frozen", of: .second)
+        let words = ["tar", "-xzf", "\(fixture.fixtures)/builtin-runbooks.tar.gz", "-C", fixture.directory]
+        try #require(try await Running(words, program: "/usr/bin/env").end().status == 0)
+        let outcome = try await Selfheal.run("test", "\(fixture.directory)/runbooks")
+        #expect(outcome.status == 0, "\(outcome.output.suffix(3_000))\(outcome.complaint.suffix(3_000))")
     }
 }

@@ -10,32 +10,44 @@ import SQLiteStorage
 import SelfhealEngine
 import Testing
 
-/// A temporary copy of a store that the released commit wrote.
+/// A temporary copy of a store that a released commit wrote.
 ///
 /// `Fixtures/README.md` describes the stores.
 final class ReleasedStore: Sendable {
-    static let fixtures = "\(Selfheal.repository)/Tests/CompatibilityTests/Fixtures/16be4cd"
+    enum Release: String, CaseIterable {
+        case first = "16be4cd"
+        case second = "0e9e6711"
 
-    static let shippedRunbooks = [
+        var fixtures: String { "\(Selfheal.repository)/Tests/CompatibilityTests/Fixtures/\(self.rawValue)" }
+    }
+
+    private static let shippedRunbooks = [
         "broker_disk_full", "cascade_failure", "consumer_lag", "kraft_quorum_loss", "multi_dc_failback",
         "multi_dc_failover", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
         "under_replicated_partitions", "zookeeper_member_lost", "zookeeper_quorum_loss",
     ]
 
     /// The stores that contain a run.
-    static let withRuns =
-        shippedRunbooks + [
-            "finished", "gates", "half_approved", "stale_vote", "stale_vote_cancelled", "mid_command", "in_doubt",
-            "alerts_and_locks", "triggered",
-        ]
+    static let withRuns: [(String, Release)] =
+        (shippedRunbooks + ofBoth + ["stale_vote", "stale_vote_cancelled"]).map { ($0, .first) }
+        + (ofBoth + [
+            "corrected", "cascade_failure", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
+            "zookeeper_member_lost", "zookeeper_quorum_loss",
+        ]).map { ($0, .second) }
 
+    private static let ofBoth = [
+        "finished", "gates", "half_approved", "mid_command", "in_doubt", "alerts_and_locks", "triggered",
+    ]
+
+    let fixtures: String
     let directory = "/tmp/selfheal-released-\(UUID().uuidString.prefix(8))"
     /// A loopback address of its own, so that tests can run in parallel.
     let listen = "127.0.\(Int.random(in: 1...250)).251:\(Int.random(in: 20_000..<30_000))"
 
-    init(_ name: String) async throws {
+    init(_ name: String, of release: Release = .first) async throws {
+        self.fixtures = release.fixtures
         try FileManager.default.createDirectory(atPath: self.directory, withIntermediateDirectories: false)
-        let words = ["-xzf", "\(Self.fixtures)/stores/\(name).tar.gz", "-C", self.directory, "--no-same-owner"]
+        let words = ["-xzf", "\(self.fixtures)/stores/\(name).tar.gz", "-C", self.directory, "--no-same-owner"]
         let tar = try await Running(["tar"] + words, program: "/usr/bin/env").end()
         try #require(tar.status == 0, "\(tar)")
     }
@@ -51,7 +63,11 @@ final class ReleasedStore: Sendable {
 
     /// Output of the released binary for this store.
     func reported(_ file: String) throws -> JSON {
-        try JSON(parsing: String(contentsOfFile: "\(self.directory)/reported/\(file)", encoding: .utf8))
+        try JSON(parsing: self.reportedText(file))
+    }
+
+    func reportedText(_ file: String) throws -> String {
+        try String(contentsOfFile: "\(self.directory)/reported/\(file)", encoding: .utf8)
     }
 
     /// One line for each command that ran since the store was copied.
@@ -59,14 +75,15 @@ final class ReleasedStore: Sendable {
         (try? String(contentsOfFile: "\(self.directory)/ledger", encoding: .utf8)) ?? ""
     }
 
-    func start(_ words: [String]) throws -> Running {
+    func start(_ words: [String], environment: [String: String] = [:]) throws -> Running {
         try Running(
             words,
             environment: [
-                "SELFHEAL_CONFIG": "\(Self.fixtures)/selfheal.yaml", "FIXTURE_DIRECTORY": self.directory,
+                "SELFHEAL_CONFIG": "\(self.fixtures)/selfheal.yaml", "FIXTURE_DIRECTORY": self.directory,
                 "FIXTURE_LEDGER": "\(self.directory)/ledger", "FIXTURE_LISTEN": self.listen,
                 "FIXTURE_TOKEN": "fixture-token-0123456789", "FIXTURE_USER": ProcessInfo.processInfo.userName,
-            ]
+                "FIXTURE_HOOK": "127.0.0.1:1",
+            ].merging(environment) { $1 }
         )
     }
 

@@ -10,43 +10,26 @@ import SQLiteStorage
 import SelfhealEngine
 import Testing
 
-/// Stores of the released commit open, replay and continue in the current build.
+/// Stores of the released commits open, replay and continue in the current build.
 @Suite(.serialized) struct ReleasedStoreTests {
     @Test(arguments: ReleasedStore.withRuns)
-    func `the commands report a run as the release did`(name: String) async throws {
-        let store = try await ReleasedStore(name)
+    func `the commands report a run as the release did`(name: String, release: ReleasedStore.Release) async throws {
+        let store = try await ReleasedStore(name, of: release)
         let run = try store.run
         for (file, words) in [
             ("runs.json", ["runs"]), ("\(run).show.json", ["show", run]), ("\(run).replay.json", ["replay", run]),
         ] {
             let outcome = try await store.start(words + ["--format", "json"]).end()
             try #require(outcome.status == 0, "\(outcome)")
-            let differences = Self.differences(try store.reported(file), try JSON(parsing: outcome.output), at: file)
+            let differences = try store.reported(file).differences(in: JSON(parsing: outcome.output), at: file)
             #expect(differences.prefix(5) == [])
         }
     }
 
-    /// Fields with human-readable text, which may be reworded.
-    private static let sentences: Set = ["then", "text", "verdict"]
-
-    /// The paths at which the current output lost or changed something.
-    ///
-    /// New fields are allowed.
-    private static func differences(_ released: JSON, _ current: JSON?, at path: String) -> [String] {
-        switch (released, current) {
-        case (.object(let members), .object?):
-            members.filter { !self.sentences.contains($0.name) }.flatMap {
-                self.differences($0.value, current?[$0.name], at: "\(path).\($0.name)")
-            }
-        case (.array(let old), .array(let new)?) where old.count == new.count:
-            old.indices.flatMap { self.differences(old[$0], new[$0], at: "\(path)[\($0)]") }
-        default: released == current ? [] : [path]
-        }
-    }
-
     @Test(arguments: ReleasedStore.withRuns)
-    func `a run encodes to the bytes that the release stored`(name: String) async throws {
-        let fixture = try await ReleasedStore(name)
+    func `a run encodes to the bytes that the release stored`(name: String, release: ReleasedStore.Release) async throws
+    {
+        let fixture = try await ReleasedStore(name, of: release)
         let run = try fixture.run
         try await fixture.withStore { store in
             let row = try await store.run(run)
@@ -76,9 +59,14 @@ import Testing
         try await check([Decision].self, "decisions/alerted", in: "alerts_and_locks")
     }
 
-    @Test(arguments: ["half_approved", "stale_vote"])
-    func `a half-approved run finishes with the second vote only`(name: String) async throws {
-        let store = try await ReleasedStore(name)
+    @Test(arguments: [
+        ("half_approved", ReleasedStore.Release.first), ("stale_vote", .first), ("half_approved", .second),
+    ])
+    func `a half-approved run finishes with the second vote only`(
+        name: String,
+        release: ReleasedStore.Release
+    ) async throws {
+        let store = try await ReleasedStore(name, of: release)
         let engine = try store.start(["resume"])
         try await engine.says("selfheal approve")
         try await store.selfheal("approve", store.run, "ask", "--as", "dana", status: 1)
@@ -90,22 +78,25 @@ import Testing
         try await store.selfheal("replay", store.run)
     }
 
-    @Test func `a run killed during a command does not repeat it`() async throws {
-        let store = try await ReleasedStore("mid_command")
+    @Test(arguments: ReleasedStore.Release.allCases)
+    func `a run killed during a command does not repeat it`(release: ReleasedStore.Release) async throws {
+        let store = try await ReleasedStore("mid_command", of: release)
         try await store.selfheal("resume")
         #expect(store.ledger == "after\n")
     }
 
-    @Test func `a run in doubt continues when an operator settles it`() async throws {
-        let store = try await ReleasedStore("in_doubt")
+    @Test(arguments: ReleasedStore.Release.allCases)
+    func `a run in doubt continues when an operator settles it`(release: ReleasedStore.Release) async throws {
+        let store = try await ReleasedStore("in_doubt", of: release)
         try await store.selfheal("settle", store.run, "slow", "--happened", "--because", "checked")
         try await store.selfheal("resume")
         #expect(store.ledger == "after\n")
     }
 
-    @Test func `a frozen store stays frozen until it is unfrozen`() async throws {
-        let store = try await ReleasedStore("frozen")
-        let runbook = "\(ReleasedStore.fixtures)/runbooks/alerted.yaml"
+    @Test(arguments: ReleasedStore.Release.allCases)
+    func `a frozen store stays frozen until it is unfrozen`(release: ReleasedStore.Release) async throws {
+        let store = try await ReleasedStore("frozen", of: release)
+        let runbook = "\(store.fixtures)/runbooks/alerted.yaml"
         let refused = try await store.selfheal("run", runbook, status: 1)
         #expect(refused.complaint.contains("maintenance of the network"))
         #expect(store.ledger == "")
@@ -114,14 +105,16 @@ import Testing
         #expect(store.ledger == "alerted\n")
     }
 
-    @Test func `a waiting alert starts its run once the stored lock is released`() async throws {
-        let store = try await ReleasedStore("alerts_and_locks")
+    @Test(arguments: ReleasedStore.Release.allCases)
+    func `a waiting alert starts its run once the stored lock is released`(release: ReleasedStore.Release) async throws
+    {
+        let store = try await ReleasedStore("alerts_and_locks", of: release)
         let holder = try store.run
         let (lock, alerts) = try await store.withStore {
             (try await $0.setting("lock/cluster"), try await $0.waitingAlerts().count)
         }
         #expect(lock == holder && alerts == 1)
-        let daemon = try store.start(["serve", "\(ReleasedStore.fixtures)/runbooks/alerted.yaml", "--format", "json"])
+        let daemon = try store.start(["serve", "\(store.fixtures)/runbooks/alerted.yaml", "--format", "json"])
         defer { daemon.signal(9) }
         try await daemon.writes("selfheal approve \(holder)")
         #expect(!daemon.output.contains("\"run_began\"") && store.ledger == "")
@@ -138,7 +131,7 @@ import Testing
     @Test func `settings keep the keys that the release used`() async throws {
         let fixture = try await ReleasedStore("frozen")
         try await fixture.selfheal("unfreeze")
-        let outcome = try await fixture.selfheal("run", "\(ReleasedStore.fixtures)/runbooks/alerted.yaml")
+        let outcome = try await fixture.selfheal("run", "\(fixture.fixtures)/runbooks/alerted.yaml")
         let run = outcome.output.prefix { $0 != " " }
         for key in ["receipts family", "receipts of \(run) at the engine's machine", "swept at the engine's machine"] {
             #expect(try await fixture.withStore { try await $0.setting(key) } != nil, "\(key)")

@@ -133,11 +133,11 @@ import Testing
     /// Each line lists the keys of one released type.
     ///
     /// The fixture stores do not contain every key.
-    @Test func `every released key keeps its spelling`() throws {
+    @Test(arguments: ["16be4cd", "0e9e6711"]) func `every released key keeps its spelling`(release: String) throws {
         let current = try Self.files().flatMap(Self.declarations).filter(\.hasRawStrings).map { Set($0.rawValues) }
-        let released = try Repository.file("Tests/CompatibilityTests/Fixtures/16be4cd/coding-keys.txt")
+        let released = try Repository.file("Tests/CompatibilityTests/Fixtures/\(release)/coding-keys.txt")
         var lines = released.text.split(separator: "\n")
-        for line in Self.probeKeys {
+        for line in Self.probeKeys where release == "16be4cd" {
             lines.remove(at: try #require(lines.firstIndex(of: line)))
         }
         let sets = lines.map { Set($0.split(separator: " ")) }

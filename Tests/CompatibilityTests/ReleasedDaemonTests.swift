@@ -1,0 +1,116 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import RunVocabulary
+import Synchronization
+import TestSupport
+import Testing
+
+/// A released daemon's tokens, outbox, audit log and unfinished run carry over, from either database and from a backup.
+@Suite(.serialized) struct ReleasedDaemonTests {
+    enum Origin: CaseIterable {
+        case sqlite
+        case postgres
+        case backup
+    }
+
+    /// Returns the variables that set the clock back to just after the recording, because tokens and notices expire.
+    private static func clock(of fixture: ReleasedStore) throws -> [String: String] {
+        let recorded = try #require(Int(fixture.reportedText("time").trimmingCharacters(in: .newlines)))
+        let libraries = try FileManager.default.contentsOfDirectory(atPath: "/usr/lib").map {
+            "/usr/lib/\($0)/faketime/libfaketimeMT.so.1"
+        }
+        let offset = recorded + 120 - Int(Date().timeIntervalSince1970)
+        return [
+            "LD_PRELOAD": try #require(libraries.first { FileManager.default.fileExists(atPath: $0) }),
+            "FAKETIME": offset < 0 ? "\(offset)" : "+\(offset)", "DONT_FAKE_MONOTONIC": "1",
+        ]
+    }
+
+    @Test(arguments: Origin.allCases)
+    func `the daemon continues where the release stopped`(origin: Origin) async throws {
+        let fixture = try await ReleasedStore(origin == .postgres ? "postgres_daemon" : "sqlite_daemon", of: .second)
+        let reported = "\(fixture.directory)/reported"
+        let notices = Mutex<[String]>([])
+        let hook = try ScriptedServer { connection, _ in
+            guard let request = connection.request() else { return }
+            notices.withLock { $0.append(request.text) }
+            connection.answer("200 OK", headers: ["Connection: close"])
+        }
+        defer { hook.stop() }
+        var environment = try Self.clock(of: fixture)
+        environment["FIXTURE_HOOK"] = "127.0.0.1:\(hook.port)"
+        var options: [String] = []
+        @discardableResult
+        func selfheal(_ words: String...) async throws -> String {
+            let outcome = try await fixture.start(words + options, environment: environment).end()
+            try #require(outcome.status == 0, "\(words): \(outcome)")
+            return outcome.output
+        }
+        let database = origin == .postgres ? try PostgresServer(password: "fixture") : nil
+        defer { database?.stop() }
+        if let database {
+            try await database.start()
+            let dump = try fixture.reportedText("dump.sql").split(separator: "\n", omittingEmptySubsequences: false)
+            try database.execute(dump.filter { !$0.hasPrefix("\\") }.joined(separator: "\n"))
+            options = ["--set", "store.postgres=postgres://postgres:fixture@127.0.0.1:\(database.port)/postgres"]
+        } else if origin == .backup {
+            try FileManager.default.removeItem(atPath: "\(fixture.directory)/store")
+            try await selfheal("restore", "\(reported)/backup", "--key-file", "\(reported)/backup.key")
+        }
+
+        let run = try fixture.run
+        for (file, output) in [
+            ("runs.json", try await selfheal("runs", "--format", "json")),
+            ("\(run).replay.json", try await selfheal("replay", run, "--format", "json")),
+            ("tokens.json", try await selfheal("token", "list", "--format", "json")),
+            ("queue.json", try await selfheal("notify", "queue", "--format", "json")),
+        ] {
+            #expect(
+                try fixture.reported(file).differences(in: JSON(parsing: output), at: file, allowsNewElements: true)
+                    == []
+            )
+        }
+
+        // A restore freezes, and so does a database with another identity.
+        let daemon = try fixture.start(
+            ["serve", "\(fixture.fixtures)/runbooks/alerted.yaml", "--format", "json"] + options,
+            environment: environment
+        )
+        defer { daemon.signal(SIGKILL) }
+        try await daemon.writes("selfheal approve \(run)")
+        _ = try await fixture.start(["unfreeze"] + options, environment: environment).end()
+        environment["SELFHEAL_TOKEN"] = try fixture.reportedText("token").trimmingCharacters(in: .newlines)
+        let vote = try await fixture.start(
+            ["approve", run, "ask", "--server", "http://\(fixture.listen)"],
+            environment: environment
+        ).end()
+        #expect(vote.status == 0, "\(vote)")
+        try await waitUntil("the run's command") { fixture.ledger == "change\n" }
+        try await waitUntil("the queued notice") { notices.withLock { $0.contains { $0.contains("truncatedAlerts") } } }
+
+        let released = try fixture.reportedText("audit.jsonl").split(separator: "\n").dropLast()
+        let export = try await selfheal("audit", "export")
+        #expect(export.split(separator: "\n").starts(with: released))
+        let key = try fixture.reportedText("audit.key").trimmingCharacters(in: .newlines)
+        for file in ["\(reported)/audit.jsonl", try Selfheal.write(export, "export.jsonl", in: fixture.directory)] {
+            try await fixture.selfheal("audit", "verify", file, "--key", key)
+        }
+    }
+
+    @Test func `the API keeps every released route and field`() async throws {
+        let fixture = try await ReleasedStore("frozen", of: .second)
+        let daemon = try fixture.start(["serve", "\(fixture.fixtures)/runbooks/alerted.yaml"])
+        defer { daemon.signal(SIGKILL) }
+        let url = "http://\(fixture.listen)/api/v1/openapi.json"
+        let words = ["-fsS", "--noproxy", "*", "--retry", "100", "--retry-delay", "1", "--retry-all-errors", url]
+        let current = try JSON(parsing: try await Running(words, program: "/usr/bin/curl").end().output)
+        let released = try JSON(parsing: String(contentsOfFile: "\(fixture.fixtures)/openapi.json", encoding: .utf8))
+        for part in ["paths", "components"] {
+            #expect(
+                try #require(released[part]).differences(in: current[part], at: part, allowsNewElements: true) == []
+            )
+        }
+    }
+}
