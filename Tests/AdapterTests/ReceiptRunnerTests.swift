@@ -378,7 +378,7 @@ import Testing
     // MARK: Local shell
 
     @Test(arguments: [RepeatPolicy.guarded, .never])
-    func `the timeout holds even if a detached process keeps the pipe open`(policy: RepeatPolicy) async throws {
+    func `a timeout ends a child in another session`(policy: RepeatPolicy) async throws {
         let place = try HostFixture()
         let act = place.act(
             then: "setsid sh -c 'echo $$ >\(place.directory)/holder; exec sleep 60' & wait",
@@ -390,8 +390,29 @@ import Testing
         #expect(ContinuousClock.now - begun < .seconds(40))
         #expect(report.ending == .timedOut)
         let holder = try String(contentsOfFile: "\(place.directory)/holder", encoding: .utf8)
-        if let process = pid_t(holder.trimmingCharacters(in: .whitespacesAndNewlines)) {
-            kill(process, SIGKILL)
+        let state = try? String(
+            contentsOfFile: "/proc/\(holder.trimmingCharacters(in: .newlines))/stat",
+            encoding: .utf8
+        )
+        #expect(state?.contains(") Z") ?? true, "\(state ?? "")")
+    }
+
+    @Test(arguments: [RepeatPolicy.guarded, .never])
+    func `a timeout is in doubt if a detached process lives on, even if it keeps the pipe open`(
+        policy: RepeatPolicy
+    ) async throws {
+        let place = try HostFixture()
+        let act = place.act(
+            then: "(setsid sh -c 'echo $$ >\(place.directory)/holder; exec sleep 60' &); sleep 60",
+            repeating: policy,
+            timeout: .seconds(1)
+        )
+        let report = try await place.engine().run(act, on: nil) { _ in }
+        let holder = try String(contentsOfFile: "\(place.directory)/holder", encoding: .utf8)
+        #expect(kill(try #require(pid_t(holder.trimmingCharacters(in: .newlines))), SIGKILL) == 0)
+        guard case .inDoubt(_, mayStillRun: true) = report.ending else {
+            Issue.record("\(report)")
+            return
         }
     }
 

@@ -105,7 +105,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `the command sees the login environment and its own variables only`(shell: HostShell) throws {
+    func `the command sees the login environment, its own variables and its marker only`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         var command = try host.command("environment", ["env"])
@@ -116,7 +116,8 @@ import Testing
         let report = try host.send(wrapper.start(command), wrapper, environment: ["term": "kept", "state": "kept"])
         let lines = String(decoding: report.standardOutput.head, as: UTF8.self).split(separator: "\n")
         #expect(Set(lines).isSuperset(of: ["TOKEN=it's $HOME", "LANG=xx_XX.UTF-8", "term=kept", "state=kept"]))
-        #expect(!lines.contains { $0.hasPrefix("SELFHEAL_") || $0.hasPrefix("h_") })
+        let own = lines.filter { $0.hasPrefix("SELFHEAL_") || $0.hasPrefix("h_") }
+        #expect(own.map { $0.prefix { $0 != "=" } } == ["SELFHEAL_COMMAND_ID"])
         #expect(report.standardError == ReceiptOutput())
     }
 

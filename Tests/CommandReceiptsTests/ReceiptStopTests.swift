@@ -50,6 +50,51 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
+    func `stop ends the descendants in other sessions, also after their parents have died`(shell: HostShell) throws {
+        let host = try TargetHost(shell)
+        let wrapper = try host.opened()
+        let inner = #"(trap "" TERM; exec sleep 1000) & echo $! $$ >"$0"; wait"#
+        let (command, ready) = try Self.staying(
+            host,
+            "su",
+            "env -i PATH=\"$PATH\" setsid sh -c '\(inner)' \"$R\" >/dev/null 2>&1 & wait"
+        )
+        let front = try host.spawn(wrapper.start(command))
+        let processes = try Self.processes(ready)
+        let report = try host.send(wrapper.stop(command.id, begunAgo: .zero, grace: .milliseconds(300)), wrapper)
+        #expect(report.answer == .done(ReceiptEnding(status: 143, cause: .stopped)))
+        #expect(!processes.contains(where: Self.lives))
+        #expect(front.report(wrapper).answer == report.answer)
+    }
+
+    /// The first daemon keeps only the marker variable, and the second only the output.
+    @Test(
+        arguments: HostShell.installed,
+        [
+            "setsid sh -c 'echo $$ >\"$0\"; exec sleep 1000' \"$R.up\" >/dev/null 2>&1",
+            "env -i PATH=\"$PATH\" setsid sh -c 'echo $$ >\"$0\"; exec sleep 1000' \"$R.up\"",
+        ]
+    )
+    func `a daemon that the command started survives, and the stop is in doubt`(shell: HostShell, start: String) throws
+    {
+        let host = try TargetHost(shell)
+        let wrapper = try host.opened()
+        let (command, ready) = try Self.staying(
+            host,
+            "daemon",
+            #"(\#(start) &); read p <"$R.up"; echo $p >"$R"; sleep 1000"#
+        )
+        _ = try host.fifo("ready-daemon.up")
+        let front = try host.spawn(wrapper.start(command))
+        let daemon = try Self.processes(ready)[0]
+        defer { kill(pid_t(daemon) ?? .max, SIGKILL) }
+        let report = try host.send(wrapper.stop(command.id, begunAgo: .zero, grace: .seconds(20)), wrapper)
+        #expect(report.answer == .doubt(.notConfirmedGone))
+        #expect(Self.lives(daemon))
+        #expect(front.report(wrapper).answer == report.answer)
+    }
+
+    @Test(arguments: HostShell.installed)
     func `a process that ignores TERM gets KILL after the grace period`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()

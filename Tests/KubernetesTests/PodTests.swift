@@ -59,7 +59,10 @@ extension OnKubernetes {
             let project = try namespace.project(brokers, files: files)
             let uid = try namespace.uid("kafka-0")
             let doctor = try await project.run("doctor")
-            #expect(doctor.output.contains("3 pods can be restarted"), "\(doctor)")
+            #expect(
+                doctor.output.contains("trial eviction") && !doctor.output.contains("can be restarted"),
+                "\(doctor)"
+            )
 
             let refused = try await project.run("run", "restart.yaml")
             #expect(refused.status != 0 && refused.complaint.contains("disruption budget"), "\(refused)")
@@ -71,6 +74,7 @@ extension OnKubernetes {
             #expect(stopped.status != 0 && stopped.complaint.contains("but not stopped"), "\(stopped)")
 
             try namespace.server.kubectl("delete", "--namespace", namespace.name, "pdb", "kafka")
+            #expect(try await project.run("doctor").output.contains("3 pods can be restarted"))
             #expect(try await project.run("freeze", "--reason", "maintenance").status == 0)
             let frozen = try await project.run("run", "restart.yaml")
             #expect(frozen.status != 0 && "\(frozen)".contains("maintenance"), "\(frozen)")
@@ -82,6 +86,39 @@ extension OnKubernetes {
             try namespace.api("PATCH", "pods/kafka-0/status", #"{"status":{"containerStatuses":[\#(crash)]}}"#)
             let revived = try await project.run("run", "start.yaml")
             #expect(revived.status == 0 && revived.complaint.contains("was evicted"), "\(revived)")
+        }
+
+        @Test func `an eviction that is refused with status 500 succeeds only if the pod is replaced`() async throws {
+            let (namespace, brokers) = (try await Namespace("budgets"), try Self.brokers())
+            defer { brokers.stop() }
+            try await namespace.deployKafka()
+            // Kubernetes refuses to evict a pod that has two budgets.
+            try namespace.apply(
+                """
+                apiVersion: policy/v1
+                kind: PodDisruptionBudget
+                metadata: { name: second }
+                spec: { maxUnavailable: 1, selector: { matchLabels: { app: kafka } } }
+                """
+            )
+            let verify = "\n    verify: { kubernetes: { namespace: budgets, pod: kafka-0 }, expect: result.pods == 1 }"
+            let files = [
+                "long.yaml": Self.runbook(), "short.yaml": Self.runbook().replacing("2m", with: "2s") + verify,
+            ]
+            let project = try namespace.project(brokers, files: files)
+            let old = try namespace.uid("kafka-0")
+            let doctor = try await project.run("doctor")
+            #expect(doctor.status == 1 && doctor.output.contains("trial eviction"), "\(doctor)")
+            let refused = try await project.run("run", "short.yaml")
+            #expect(refused.status == 1 && refused.complaint.contains("the pod was not replaced"), "\(refused)")
+            #expect(try namespace.uid("kafka-0") == old)
+
+            let run = try Running(project.arguments(["run", "long.yaml"]))
+            defer { run.signal(SIGKILL) }
+            try await run.says("for the pod to be replaced")
+            try namespace.api("DELETE", "pods/kafka-0")
+            #expect(try await run.end().status == 0)
+            #expect(try namespace.uid("kafka-0") != old)
         }
 
         @Test func `a daemon that is killed during an eviction does not evict the new pod`() async throws {

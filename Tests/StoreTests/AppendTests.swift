@@ -213,7 +213,7 @@ import Testing
         let place = try await StorePlace(backend)
         let store = try await place.open()
         try await store.createRun(.sample("r1"))
-        let body = "\"" + String(repeating: "x", count: JournalLimits.bodyBytes - 2) + "\""
+        let body = "\"" + String(repeating: "x", count: (1 << 20) - 2) + "\""
         let batch = (1...17).map { JournalRecord.sample("r1", $0, body) }
         #expect(await Self.code { try await store.append(batch) } == .invalid)
         for start in stride(from: Int64(1), to: 70, by: 10) {

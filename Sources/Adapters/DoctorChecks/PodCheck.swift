@@ -52,6 +52,16 @@ package enum PodCheck {
             let remedy = "allow the account to 'create' pods/eviction in the namespace '\(pod.namespace)'"
             return Finding(node, .wrong, "the pod \(pod) may not be evicted", remedy: remedy)
         }
-        return nil
+        let reply = try await client.evict(pod, uid: state.uid, isDryRun: true)
+        guard !reply.isSuccess else {
+            return nil
+        }
+        // A budget refuses with 429 while other pods are down, which is its purpose.
+        return Finding(
+            node,
+            reply.status == 429 ? .note : .wrong,
+            "a trial eviction of the pod \(pod) was refused: \(reply.problem)",
+            remedy: "check the pod's disruption budgets and the admission webhooks for evictions"
+        )
     }
 }

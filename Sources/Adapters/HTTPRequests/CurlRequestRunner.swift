@@ -77,7 +77,7 @@ package final class CurlRequestRunner: RequestRunner {
         }
         let task = Task { [transfer = self.transfer, http] in
             do throws(TransferError) {
-                return Self.report(try await transfer.perform(http))
+                return Self.report(try await transfer.perform(http), keeping: act.outputLimit)
             } catch {
                 return Self.report(error, of: act, isRepeated: isRepeated)
             }
@@ -112,12 +112,13 @@ package final class CurlRequestRunner: RequestRunner {
             headers: headers,
             body: request.body.map { Array($0.value.utf8) },
             timeout: .milliseconds(act.timeout.count),
-            connectTimeout: .milliseconds(min(act.timeout, self.connectLimit).count)
+            connectTimeout: .milliseconds(min(act.timeout, self.connectLimit).count),
+            responseLimit: OutputLimit.range.upperBound
         )
     }
 
-    private static func report(_ response: HTTPResponse) -> CommandReport {
-        let kept = response.body.prefix(CommandReport.outputLimit)
+    private static func report(_ response: HTTPResponse, keeping limit: Int) -> CommandReport {
+        let kept = response.body.prefix(limit)
         return CommandReport(
             .exited(status: response.status),
             standardOutput: String(decoding: kept, as: UTF8.self),

@@ -44,13 +44,19 @@ extension KubernetesClient {
     }
 
     /// Asks for an eviction, which the server refuses if it violates a disruption budget or the pod has another uid.
-    package func evict(_ pod: PodName, uid: String) async throws(KubernetesError) -> Reply {
+    package func evict(_ pod: PodName, uid: String, isDryRun: Bool = false) async throws(KubernetesError) -> Reply {
+        let conditions: JSON = ["uid": .string(uid)]
         let eviction: JSON = [
             "apiVersion": "policy/v1", "kind": "Eviction",
             "metadata": ["name": .string(pod.name), "namespace": .string(pod.namespace)],
-            "deleteOptions": ["preconditions": ["uid": .string(uid)]],
+            "deleteOptions": isDryRun
+                ? ["preconditions": conditions, "dryRun": ["All"]] : ["preconditions": conditions],
         ]
-        return try await self.send("POST", "\(Self.path(of: pod))/eviction", body: eviction)
+        return try await self.send(
+            "POST",
+            "\(Self.path(of: pod))/eviction\(isDryRun ? "?dryRun=All" : "")",
+            body: eviction
+        )
     }
 
     /// Asks whether the account may evict the pod, without evicting it.

@@ -113,6 +113,8 @@ extension Decision {
             )
         case .halted(let step, let reason):
             self.init(.halted, step, .note(.halted(step, reason: "")), "\(step) stops early\(Self.why(reason))")
+        case .cleanupStopped(let step, let reason, _):
+            self.init(.halted, step, .note(.cleanupStopped(step, reason: "", channels: [])), reason)
         case .voteCounted(let step, let vote, let have, let needed):
             var same = vote
             same.digest = ""

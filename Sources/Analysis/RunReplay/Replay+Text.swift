@@ -63,7 +63,7 @@ extension ReplayStep {
             JSONMember("record", self.record.map { .int(Int64($0)) } ?? .null),
             JSONMember("since_start_ms", .int(self.at.count)),
             JSONMember("kind", .string(record.kind)),
-            JSONMember("body", (try? JSON(parsing: record.body)) ?? .null),
+            JSONMember("body", (try? JSON(parsing: record.body, limits: .ofStoredData)) ?? .null),
             JSONMember("decisions", .array(self.decisions.map(\.json))),
         ])
     }

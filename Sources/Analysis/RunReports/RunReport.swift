@@ -120,7 +120,7 @@ package struct RunReport {
     package var records: JSON {
         let records = self.chapters.map { chapter -> JSON in
             let record = chapter.event.record
-            let body = (try? JSON(parsing: record.body)) ?? .null
+            let body = (try? JSON(parsing: record.body, limits: .ofStoredData)) ?? .null
             var timeline = Timeline(of: self.run)
             let notes = chapter.effects.flatMap { timeline.lines(for: $0, at: record.at) }.map { JSON.string($0.text) }
             return .object([

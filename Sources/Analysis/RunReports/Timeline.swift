@@ -178,6 +178,7 @@ package struct Timeline: Sendable {
             return [Line(at: at, weight: .detail, text: "\(step) is waiting: \(reason)")]
         case .halted(let step, let reason):
             return [Line(at: at, weight: .alarm, text: "\(step) stops early: \(reason)")]
+        case .cleanupStopped(_, let reason, _): return [Line(at: at, weight: .alarm, text: "escalating: \(reason)")]
         case .chose: return []
         case .voteCounted(let step, let vote, let have, let needed):
             let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"

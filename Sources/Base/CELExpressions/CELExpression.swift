@@ -73,6 +73,11 @@ package struct CELExpression: Sendable {
         self.parsed = Parsed(text: text, root: root, slotCount: slotCount)
     }
 
+    /// Returns one of its nodes, outside any macro, as an expression that keeps the whole text.
+    package func part(_ node: CELNode) -> CELExpression {
+        CELExpression(text: self.text, root: node, slotCount: self.slotCount)
+    }
+
     /// The expression, or `nil` and at least one problem.
     package static func parse(_ text: String) -> (CELExpression?, [CELProblem]) {
         var parser = CELParser(text)

@@ -46,6 +46,8 @@ package struct ProbeRequest: Hashable, Sendable {
     package var timeout: Milliseconds
     /// Overrides the targets' default `become`.
     package var become: BecomeChoice?
+    /// The number of bytes kept of each text, or `nil` for the default.
+    package var outputLimit: Int?
 
     package init(question: Question, targets: [NodeName], timeout: Milliseconds) {
         self.question = question
@@ -208,6 +210,8 @@ package enum RunNote: Hashable, Sendable {
     indirect case voteCounted(StepKey, Vote, have: Int, needed: Int)
     case inDoubt(StepKey, NodeName?, reason: String)
     case stopping(reason: String)
+    /// A step in `finally` has failed, which needs an operator; the channels are those of the runbook.
+    indirect case cleanupStopped(StepKey, reason: String, channels: [String])
     indirect case ignored(Ignored)
 }
 

@@ -145,7 +145,7 @@ extension RunEvent {
         }
         let body: JSON
         do {
-            body = try JSON(parsing: record.body)
+            body = try JSON(parsing: record.body, limits: .ofStoredData)
         } catch {
             throw ReplayError("the event is corrupt: \(error)")
         }
@@ -276,6 +276,9 @@ extension CommandReport {
         if self.isOutputCut {
             writer.field("cut", true)
         }
+        if self.hasHostRebooted {
+            writer.field("rebooted", true)
+        }
         if let headers = self.headers {
             writer.field("headers", JSON.array(headers.map { .string($0) }))
         }
@@ -302,6 +305,7 @@ extension CommandReport {
             isOutputCut: reader.body["cut"]?.boolValue ?? false,
             headers: reader.body["headers"]?.arrayValue?.compactMap(\.stringValue)
         )
+        self.hasHostRebooted = reader.body["rebooted"]?.boolValue ?? false
     }
 }
 

@@ -93,6 +93,8 @@ package struct CommandReport: Hashable, Sendable {
     package var isOutputCut: Bool
     /// The headers of a response, as ``ResponseHeaders`` writes them; `nil` if they are unknown.
     package var headers: [String]?
+    /// Whether the host has rebooted since the command was sent, which has ended all its processes.
+    package var hasHostRebooted = false
     /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
     ///
     /// It is never journaled.

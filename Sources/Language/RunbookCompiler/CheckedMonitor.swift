@@ -13,6 +13,7 @@ package struct CheckedMonitor: Sendable {
     package let probe: ProbeSpecification
     package let healthy: Expression?
     package let outputs: [StepOutput]?
+    package let maxOutput: Int?
 
     /// Checks a monitor.
     ///
@@ -34,6 +35,10 @@ package struct CheckedMonitor: Sendable {
             let help = "outputs are read from ssh, http and plugin"
             compiler.report(.keyWithoutEffect("outputs", verb: kind.descriptor.name, at: first.name.span, help: help))
         }
+        if let limit = syntax.maxOutput, !kind.hasOutputLimit {
+            let help = "it limits the output of ssh and http"
+            compiler.report(.keyWithoutEffect("max_output", verb: kind.descriptor.name, at: limit.span, help: help))
+        }
         let result = types.adding(["result": syntax.probe.result.adding(syntax.outputs).type])
         let healthy = syntax.healthy.flatMap { compiler.expression($0, expecting: .bool, in: result) }
         guard let probe, syntax.healthy == nil || healthy != nil, !compiler.diagnostics.hasErrors else {
@@ -41,6 +46,12 @@ package struct CheckedMonitor: Sendable {
         }
         let unasked =
             syntax.healthy.map { ProbeFieldRules.check($0, of: kind, among: compiler.environment.steps) } ?? []
-        return (CheckedMonitor(probe: probe, healthy: healthy, outputs: outputs), compiler.diagnostics + unasked)
+        let monitor = CheckedMonitor(
+            probe: probe,
+            healthy: healthy,
+            outputs: outputs,
+            maxOutput: syntax.maxOutput?.value
+        )
+        return (monitor, compiler.diagnostics + unasked)
     }
 }

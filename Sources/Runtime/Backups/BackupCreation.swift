@@ -94,14 +94,8 @@ package struct BackupCreation: Sendable {
         return StoredBackup(createdAt: now, size: try OpenFile(reading: path).size)
     }
 
-    /// Splits an absolute form of the path without following links, because the files refer to each other that way.
+    /// Splits an absolute form of the path, and follows no link at its end, because the files refer to each other that way.
     private static func names(in path: String) -> [String] {
-        path.absolutePath.split(separator: "/").reduce(into: []) { names, name in
-            if name == ".." {
-                _ = names.popLast()
-            } else if name != "." {
-                names.append(String(name))
-            }
-        }
+        path.absolutePath.split(separator: "/").filter { $0 != "." }.map(String.init)
     }
 }

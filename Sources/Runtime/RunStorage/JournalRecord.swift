@@ -28,15 +28,15 @@ package struct JournalRecord: Hashable, Sendable {
 
 /// The journal's size limits.
 package enum JournalLimits {
-    /// Bytes in one record's body.
-    package static let bodyBytes = 1 << 20
+    /// Bytes in one record's body, which has room for two streams of 16 MiB in which every byte needs a JSON escape.
+    package static let bodyBytes = 200 << 20
     /// Bytes in a run's identifier.
     package static let identifierBytes = 128
     /// Bytes in a record's kind.
     package static let kindBytes = 64
     /// Records that one call may append; larger batches are refused.
     package static let recordsPerAppend = 1_000
-    /// Bytes in the bodies of one call; larger batches are refused.
+    /// Bytes in the bodies of one call with several records; larger batches are refused.
     package static let bytesPerAppend = 16 << 20
     /// Records in one transaction.
     ///
@@ -59,7 +59,7 @@ package enum JournalLimits {
     package static let runsPerListing = 10_000
     /// Bytes in a plan, and in a runbook's source text.
     package static let planBytes = 16 << 20
-    /// Bytes in a run's parameters, and in a setting's value.
+    /// Bytes in a run's parameters, in an alert, and in a setting's value.
     package static let valueBytes = 1 << 20
     /// Runs whose last position is remembered; beyond that it is read from the store again.
     package static let cachedRuns = 20_000

@@ -10,7 +10,7 @@ enum WriteValidator {
             )
         }
         let bytes = StoreWrite.Weight(records).bytes
-        guard bytes <= JournalLimits.bytesPerAppend else {
+        guard records.count == 1 || bytes <= JournalLimits.bytesPerAppend else {
             throw .invalid("run \(run): \(bytes) bytes in one call; \(JournalLimits.bytesPerAppend) is the limit")
         }
         for record in records {
@@ -77,7 +77,7 @@ enum WriteValidator {
     static func check(_ alert: AlertRow) throws(StoreError) {
         try self.check("an alert's runbook", alert.runbook, upTo: JournalLimits.identifierBytes)
         try self.check("an alert's subject", alert.subject, upTo: JournalLimits.identifierBytes)
-        guard alert.began.utf8.count <= JournalLimits.identifierBytes, alert.body.utf8.count <= JournalLimits.bodyBytes
+        guard alert.began.utf8.count <= JournalLimits.identifierBytes, alert.body.utf8.count <= JournalLimits.valueBytes
         else {
             throw .invalid("an alert for '\(alert.runbook)' is too long")
         }

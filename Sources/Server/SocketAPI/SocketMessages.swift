@@ -57,6 +57,8 @@ extension ControlLimits {
     package static var engine: Self {
         var limits = Self()
         limits.requestBytes = 4 << 20
+        // The largest journal record, escaped once more as a JSON string.
+        limits.frameBytes = 256 << 20
         return limits
     }
 }

@@ -23,6 +23,7 @@ int read_process(pid_t process, struct process *found) {
     close(descriptor);
     if (count <= 0) return -1;
     text[count] = 0;
+    found->id = process;
     // The process name may contain any character, so the fields start after the last parenthesis.
     char *fields = strrchr(text, ')');
     if (!fields) return -1;
@@ -39,18 +40,29 @@ long long centiseconds(void) {
     return now.tv_sec * 100LL + now.tv_nsec / 10000000;
 }
 
-int for_each_process(void (*visit)(pid_t, const struct process *)) {
+int list_processes(struct process **found) {
+    *found = NULL;
     DIR *folder = opendir("/proc");
     if (!folder) return -1;
-    struct process found;
+    int count = 0, capacity = 0;
     for (struct dirent *entry; (entry = readdir(folder));) {
-        pid_t process = atoi(entry->d_name);
-        if (process <= 0 || read_process(process, &found) < 0) continue;
+        struct process process;
+        pid_t id = atoi(entry->d_name);
         // Skip zombies and dead processes.
-        if (found.state != 'Z' && found.state != 'X') visit(process, &found);
+        if (id <= 0 || read_process(id, &process) < 0 || process.state == 'Z' || process.state == 'X') continue;
+        if (count == capacity) {
+            capacity = 2 * capacity + 256;
+            struct process *larger = reallocarray(*found, (size_t)capacity, sizeof process);
+            if (!larger) {
+                count = -1;
+                break;
+            }
+            *found = larger;
+        }
+        (*found)[count++] = process;
     }
     closedir(folder);
-    return 0;
+    return count;
 }
 
 /// Copies a range of a file into a temporary file, and renames that to `stream.name`.

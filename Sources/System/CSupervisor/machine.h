@@ -5,7 +5,11 @@
 #pragma once
 #include <sys/types.h>
 
+/// The variable that marks the descendants of a command, from its leader's pid and start time.
+#define COMMAND_MARKER "SELFHEAL_COMMAND_ID=%d.%lld."
+
 struct process {
+    pid_t id;
     char state;
     pid_t parent;
     pid_t group;
@@ -20,8 +24,8 @@ int read_process(pid_t process, struct process *found);
 /// Returns the centiseconds since boot, including time spent suspended.
 long long centiseconds(void);
 
-/// Calls `visit` for every live process. Returns -1 if /proc cannot be read.
-int for_each_process(void (*visit)(pid_t, const struct process *));
+/// Lists the live processes in an array that the caller frees. Returns their number, or -1 if /proc cannot be read.
+int list_processes(struct process **found);
 
 /// Truncates an oversized output file, keeping its head and tail. Returns whether it did.
 int trim(const char *folder, const char *stream, int output, long long kept);

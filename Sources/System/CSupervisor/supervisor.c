@@ -35,12 +35,10 @@ enum {
 
 enum stage {
     stage_running,
-    /// SIGTERM was sent to the process group, but not yet to session members outside that group.
-    stage_term_sent,
     /// The grace period is running. SIGKILL follows.
     stage_grace,
     stage_killed,
-    /// The session is empty, or its remaining processes cannot be killed.
+    /// The descendants are gone, or the remaining ones cannot be killed.
     stage_ended,
     /// The result has been reported, but background processes still write to the output files.
     stage_reported,
@@ -53,12 +51,10 @@ struct command {
     struct supervisor_order *order;
     const char *folder;
     pid_t leader;
-    long long birth;
+    struct descendants descendants;
     enum stage stage;
     /// The deadline of the current stage during termination.
     long long until;
-    /// The number of processes that the last check found in the session.
-    int members;
     /// Whether the process group is paused until the next check.
     int is_paused;
     /// The outcome, or the expected outcome during termination.
@@ -128,6 +124,9 @@ struct launch {
     volatile long long birth;
 };
 
+/// The last variable of every command, which the child fills in.
+static char marker[80];
+
 /// Atomically creates the receipt's `pid` file. A command must not start unless it can be found through that file.
 static int claim_pid(struct launch *launch) {
     const char *folder = launch->command->folder;
@@ -174,6 +173,7 @@ static _Noreturn void exec_command(struct launch *launch) {
     if (input >= 0) dup2(input, 0);
     dup2(output, 1);
     dup2(errors, 2);
+    snprintf(marker, sizeof marker, COMMAND_MARKER, getpid(), launch->birth);
     environ = launch->variables;
     execvp(launch->words[0], launch->words);
     int reason = errno;
@@ -192,15 +192,16 @@ static char **split_strings(char **text, char *end, uint32_t count, char **slots
     return slots;
 }
 
-/// Appends the supervisor's environment to the command's variables, except for the names that the command sets.
+/// Appends the supervisor's environment, except for the names that the command sets, and the marker to the command's variables.
 static void inherit_environment(char **variables, uint32_t own_count) {
     char **next = variables + own_count;
     for (char **inherited = environ; inherited && *inherited; inherited++) {
         size_t length = strcspn(*inherited, "=") + 1;
         uint32_t index = 0;
         while (index < own_count && strncmp(variables[index], *inherited, length) != 0) index++;
-        if (index == own_count) *next++ = *inherited;
+        if (index == own_count && strncmp(*inherited, COMMAND_MARKER, length) != 0) *next++ = *inherited;
     }
+    *next++ = marker;
     *next = NULL;
 }
 
@@ -209,7 +210,7 @@ static void start(struct supervisor_order *order) {
     size_t inherited = 0;
     while (environ && environ[inherited]) inherited++;
     struct command *command = calloc(1, sizeof *command);
-    char **slots = calloc((size_t)order->words + order->variables + inherited + 4, sizeof *slots);
+    char **slots = calloc((size_t)order->words + order->variables + inherited + 5, sizeof *slots);
     struct launch launch = {.command = command, .word = supervisor_not_started};
     char **places = slots && end[-1] == 0 ? split_strings(&text, end, 2, slots) : NULL;
     if (command && places) {
@@ -237,7 +238,8 @@ static void start(struct supervisor_order *order) {
     free(slots);
     if (failure == 0) {
         command->leader = child;
-        command->birth = launch.birth;
+        command->descendants.leader = child;
+        command->descendants.birth = launch.birth;
         if (!commands) next_check = centiseconds() + check_interval;
         if (order->end < next_check) next_check = order->end;
         command->next = commands;
@@ -385,88 +387,67 @@ static long long stop_grace(struct command *command, long long now) {
 }
 
 static int is_ending(struct command *command) {
-    return command->stage == stage_term_sent || command->stage == stage_grace || command->stage == stage_killed;
+    return command->stage == stage_grace || command->stage == stage_killed;
 }
 
-/// Counts a live process of a terminating session, and sends it the signal that its process group may have missed.
-static void signal_member(pid_t process, const struct process *found) {
-    for (struct command *command = commands; command; command = command->next) {
-        if (found->session != command->leader || !is_ending(command)) continue;
-        command->members++;
-        if (command->stage == stage_killed) kill(process, SIGKILL);
-        if (command->stage == stage_term_sent && found->group != command->leader) {
-            kill(process, SIGTERM);
-            kill(process, SIGCONT);
-        }
-    }
+static void give_up(struct command *command) {
+    command->is_stuck = 1;
+    create_line(command->folder, "stuck", "\n");
+    command->stage = stage_ended;
 }
 
-/// Advances the termination of every session that is being stopped.
-static void advance_termination(long long now) {
-    for (struct command *command = commands; command; command = command->next) {
-        command->members = 0;
-        struct process leader;
-        // The kernel does not reuse a pid while a session with that id has members. A different start time means the session is empty.
-        if (is_ending(command) && command->has_exited && read_process(command->leader, &leader) == 0 &&
-            leader.birth != command->birth) {
-            command->stage = stage_ended;
-        }
-    }
-    int is_scanned = for_each_process(signal_member) == 0;
-    for (struct command *command = commands; command; command = command->next) {
-        if (!is_ending(command)) continue;
-        // A process of another user may be hidden in /proc and cannot be signalled, but EPERM shows that it exists.
-        int is_group_alive = kill(-command->leader, 0) == 0;
-        int is_hidden = !is_group_alive && errno == EPERM;
-        // A scan misses a child whose parent starts it and exits meanwhile. A paused process group can do neither.
-        int was_paused = command->is_paused;
-        command->is_paused = command->members == 0 && is_group_alive && !was_paused;
-        if (was_paused) kill(-command->leader, SIGCONT);
-        if (command->is_paused) {
-            kill(-command->leader, SIGSTOP);
-        } else if (command->members == 0 && !is_hidden && (is_scanned || !is_group_alive)) {
-            // The session leader may not have been reaped yet.
-            if (command->has_exited) command->stage = stage_ended;
-        } else if (command->stage == stage_term_sent) {
-            command->stage = stage_grace;
-        } else if (now >= command->until) {
-            if (command->stage == stage_killed) {
-                command->is_stuck = 1;
-                create_line(command->folder, "stuck", "\n");
-                command->stage = stage_ended;
-            } else {
-                kill(-command->leader, SIGKILL);
-                command->stage = stage_killed;
-                command->until = now + kill_timeout;
-            }
-        }
+/// Advances the termination of a command that is being stopped.
+static void advance_termination(struct command *command, long long now) {
+    int members = descendants_signal(&command->descendants, command->stage == stage_killed ? SIGKILL : 0);
+    struct process leader;
+    int is_reused = read_process(command->leader, &leader) == 0 && leader.birth != command->descendants.birth;
+    // A process of another user may be hidden in /proc and cannot be signalled, but EPERM shows that it exists.
+    int is_group_alive = !is_reused && kill(-command->leader, 0) == 0;
+    int is_hidden = !is_reused && !is_group_alive && errno == EPERM;
+    // A scan misses a child whose parent starts it and exits meanwhile. A paused process group can do neither.
+    int was_paused = command->is_paused;
+    command->is_paused = members == 0 && is_group_alive && !was_paused;
+    if (was_paused) kill(-command->leader, SIGCONT);
+    if (command->is_paused) {
+        kill(-command->leader, SIGSTOP);
+    } else if (members == 0 && !is_hidden) {
+        // The session leader may not have been reaped yet.
+        if (!command->has_exited) return;
+        command->stage = stage_ended;
+        if (descendants_have_detached(&command->descendants, command->folder)) give_up(command);
+    } else if (now >= command->until && command->stage == stage_killed) {
+        give_up(command);
+    } else if (now >= command->until) {
+        descendants_signal(&command->descendants, SIGKILL);
+        command->stage = stage_killed;
+        command->until = now + kill_timeout;
     }
 }
 
 /// Checks every command, and returns the time of the next check.
 static long long check_commands(void) {
     long long now = centiseconds(), next = now + check_interval;
-    int is_terminating = 0;
     for (struct command *command = commands; command; command = command->next) {
         if (truncate_output(command)) next = now + short_check_interval;
         if (command->stage == stage_reported && !is_output_open(command)) command->stage = stage_over;
         if (command->stage == stage_running) {
             long long grace = stop_grace(command, now);
             if (grace >= 0) {
-                kill(-command->leader, SIGTERM);
+                descendants_signal(&command->descendants, SIGTERM);
                 // A stopped process handles SIGTERM only after SIGCONT.
-                kill(-command->leader, SIGCONT);
-                command->stage = stage_term_sent;
+                descendants_signal(&command->descendants, SIGCONT);
+                command->stage = stage_grace;
                 command->until = now + grace;
             } else if (command->order->end < next) {
                 next = command->order->end;
             }
         }
-        is_terminating |= is_ending(command);
+        if (is_ending(command)) {
+            advance_termination(command, now);
+            next = now + short_check_interval < next ? now + short_check_interval : next;
+        }
     }
-    if (!is_terminating) return next;
-    advance_termination(now);
-    return now + short_check_interval;
+    return next;
 }
 
 // MARK: The process

@@ -125,7 +125,8 @@ extension ReceiptDoubt: CustomStringConvertible {
         case .anotherStore(nil): "the host's receipts are gone"
         case .receiptVanished: "the receipt was removed while the command ran"
         case .endNotRecorded: "the command started, but its result was not recorded"
-        case .notConfirmedGone: "the command was signalled to stop, but its exit could not be confirmed"
+        case .notConfirmedGone:
+            "the command was signalled to stop, but its exit could not be confirmed; a process that it started may still be running"
         case .damaged: "the receipt is damaged"
         case .maybeSwept: "there is no receipt, but it may have been removed by the cleanup of old receipts"
         case .unreadable(let text): "the host's response is unreadable: \(text)"

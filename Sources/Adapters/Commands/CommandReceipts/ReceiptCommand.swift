@@ -41,8 +41,9 @@ package struct ReceiptCommand: Hashable, Sendable {
         /// The kernel allows 2 MiB with the usual 8 MiB stack.
         package static let allWords = 1_048_576
         package static let variables = 256
-        package static let standardInput = 1_048_576
-        package static let outputPerStream = 1_048_576
+        package static let standardInput = 16 << 20
+        /// The limit for each end of a stream.
+        package static let outputPerStream = 8 << 20
         package static let budget = Duration.seconds(30 * 86_400)
         package static let grace = Duration.seconds(3_600)
     }

@@ -77,6 +77,9 @@ extension CommandReport {
             standardError: report.standardError.text,
             isOutputCut: report.standardOutput.isTruncated || report.standardError.isTruncated
         )
+        if case .doubt(.restarted) = report.answer {
+            self.hasHostRebooted = true
+        }
     }
 }
 

@@ -17,6 +17,8 @@ package final class SSHProbeRunner: Sendable {
         package let exitStatus: Int32
         package let standardOutput: [UInt8]
         package let standardError: [UInt8]
+        package let isOutputCut: Bool
+        package let isErrorCut: Bool
     }
 
     package struct Problem: Error {
@@ -72,7 +74,9 @@ package final class SSHProbeRunner: Sendable {
             return Output(
                 exitStatus: status,
                 standardOutput: Array(result.standardOutput.head.prefix(outputLimit)),
-                standardError: Array(result.standardError.head.prefix(outputLimit))
+                standardError: Array(result.standardError.head.prefix(outputLimit)),
+                isOutputCut: result.standardOutput.isTruncated || result.standardOutput.head.count > outputLimit,
+                isErrorCut: result.standardError.isTruncated || result.standardError.head.count > outputLimit
             )
         case .timedOut, .stopped, .signalled:
             self.remember(nil, for: key)

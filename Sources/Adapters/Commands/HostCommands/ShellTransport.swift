@@ -106,5 +106,5 @@ struct SSHTransport: ShellTransport {
     }
 
     /// Enough for the head and tail of both streams at their limit, plus the frames.
-    private static let outputLimit = 8 << 20
+    private static let outputLimit = 4 * ReceiptCommand.Limits.outputPerStream + (4 << 20)
 }

@@ -9,10 +9,6 @@ import SecretSources
 
 /// HTTP probes through libcurl, for TLS, credentials and proxies.
 extension LiveProbeRunner {
-    /// The body limit, as for plain HTTP.
-    ///
-    /// Redirects are not followed either.
-    private static let httpsBodyLimit = 64 * 1024
     /// The statuses with which a proxy reports its own failure to forward a plain HTTP request.
     private static let proxyStatuses: Set<Int> = [407, 502, 503, 504]
 
@@ -20,13 +16,12 @@ extension LiveProbeRunner {
     ///
     /// The certificate must be trusted, because an unverified server's answer proves nothing.
     func askHTTPS(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
-        var request = HTTPRequest(url: url, responseLimit: Self.httpsBodyLimit)
+        var request = HTTPRequest(url: url, responseLimit: self.outputLimit + 1)
         request.truncatesResponse = true
         return await self.send(request, in: inventory, timeout) { response in
-            var facts: [String: Fact] = [
-                "status": .int(Int64(response.status)), "problem": .string(""),
-                "body": .string(String(decoding: response.body, as: UTF8.self)),
-            ]
+            var facts = self.facts(ofBody: response.body, isTruncated: false)
+            facts["status"] = .int(Int64(response.status))
+            facts["problem"] = .string("")
             facts["headers"] = ResponseHeaders.lines(response.headers.map { ($0.name, $0.value) }).map { .strings($0) }
             return facts
         }

@@ -87,9 +87,6 @@ extension LiveProbeRunner {
 
 /// The response of `/api/v1/namespaces/NAME/pods`.
 struct KubernetesAnswer {
-    /// The maximum number of unready pods to name.
-    private static let nameLimit = 100
-
     let facts: [String: Fact]
 
     init(_ asked: ProbeCall<String>, _ status: Int, _ json: JSON) {
@@ -146,7 +143,7 @@ struct KubernetesAnswer {
         var facts: [String: Fact] = [
             "problem": .string(""), "pods": .int(Int64(pods.count)),
             "ready_pods": .int(Int64(pods.count - others.count)),
-            "not_ready": .strings(others.prefix(Self.nameLimit).map(\.name)),
+            "not_ready": .strings(others.map(\.name)),
             "reason": .string(others.first?.reason ?? ""),
             "restarts": .int(pods.reduce(0) { $0 + $1.restarts }),
         ]

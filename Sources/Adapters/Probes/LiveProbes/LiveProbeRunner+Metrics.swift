@@ -183,7 +183,7 @@ enum JolokiaAnswer {
             facts["text"] = .string(value.text)
         case .bool(let bool): facts["text"] = .string("\(bool)")
         case .string(let text):
-            facts["text"] = .string(MetricText.cut(text))
+            facts["text"] = .string(text)
             // Numbers that JSON cannot represent are sent as strings.
             if text == "NaN" { facts["value"] = .double(.nan) }
         case .null: facts["problem"] = .string("the attribute has no value (null)")

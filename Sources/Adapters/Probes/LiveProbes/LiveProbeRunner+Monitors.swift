@@ -57,7 +57,7 @@ extension LiveProbeRunner {
             if case .kafka(let ask) = question {
                 await self.askKafka(ask, of: node, in: inventory, timeout)
             } else {
-                await self.ask(
+                await self.keeping(monitor.maxOutput).ask(
                     question,
                     revealing: self.secrets.unlimited,
                     of: node.becoming(monitor.probe.become),

@@ -10,8 +10,6 @@ import RunVocabulary
 
 /// Probes that run a command on the node.
 extension LiveProbeRunner {
-    private static let commandOutputLimit = 64 << 10
-
     /// Runs `words`; a first word that begins with `#!` is a script, and the other words are its arguments.
     func askSSH(_ words: [String], of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
         var command = words.map { ShellWord($0) }
@@ -24,9 +22,9 @@ extension LiveProbeRunner {
                 command,
                 on: node,
                 timeout: timeout,
-                outputLimit: Self.commandOutputLimit
+                outputLimit: self.outputLimit
             )
-            return [
+            var facts: [String: Fact] = [
                 "answered": .bool(true),
                 "exit_status": .int(Int64(output.exitStatus)),
                 "stdout": .string(String(decoding: output.standardOutput, as: UTF8.self)),
@@ -34,6 +32,9 @@ extension LiveProbeRunner {
                 "latency": .span(Milliseconds(ContinuousClock.now - start)),
                 "problem": .string(""),
             ]
+            let cut = (output.isOutputCut ? ["stdout"] : []) + (output.isErrorCut ? ["stderr"] : [])
+            facts[OutputLimit.cutFact] = cut.isEmpty ? nil : .strings(cut)
+            return facts
         } catch {
             return ["problem": .string(error.message)]
         }
@@ -55,6 +56,9 @@ extension LiveProbeRunner {
             guard output.exitStatus == 0 else {
                 let words = String(decoding: output.standardError.prefix(200), as: UTF8.self)
                 return .unknown("the disk check exited with status \(output.exitStatus): \(words)")
+            }
+            guard !output.isOutputCut else {
+                return .unknown("the disk check printed more than \(DiskStateScript.outputLimit) bytes")
             }
             return ZooKeeperDiskState(scriptOutput: output.standardOutput)
         } catch {

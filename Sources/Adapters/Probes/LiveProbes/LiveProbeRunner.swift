@@ -36,6 +36,8 @@ package struct LiveProbeRunner: ProbeRunner {
     let observationTimeout: Milliseconds
     /// The values behind the references in monitors, endpoints and probe steps.
     package var secrets: ConfiguredSecrets
+    /// The number of bytes kept of a command's stream or a response's body.
+    private(set) var outputLimit = OutputLimit.standard
 
     /// Creates a runner.
     ///
@@ -63,8 +65,9 @@ package struct LiveProbeRunner: ProbeRunner {
     package var executor: (any TaskExecutor)? { self.prober.executor }
 
     package func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
+        let runner = self.keeping(order.outputLimit)
         guard !order.targets.isEmpty else {
-            let facts = await self.ask(order.question, revealing: self.secrets, of: nil, in: inventory, order.timeout)
+            let facts = await runner.ask(order.question, revealing: self.secrets, of: nil, in: inventory, order.timeout)
             return [ProbeReport(target: nil, facts: facts)]
         }
         var width = Self.width
@@ -81,8 +84,22 @@ package struct LiveProbeRunner: ProbeRunner {
                 return await self.askKafka(questions, of: node, in: inventory, order.timeout)
             }
             let question = order.question(for: target)
-            return await self.ask(question, revealing: self.secrets, of: node, in: inventory, order.timeout)
+            return await runner.ask(question, revealing: self.secrets, of: node, in: inventory, order.timeout)
         }
+    }
+
+    /// Returns a runner with another output limit, or with the same if it is `nil`.
+    func keeping(_ outputLimit: Int?) -> Self {
+        var runner = self
+        runner.outputLimit = outputLimit ?? self.outputLimit
+        return runner
+    }
+
+    /// Returns the kept part of a body, and marks it if it is not the whole.
+    func facts(ofBody body: [UInt8], isTruncated: Bool) -> [String: Fact] {
+        var facts: [String: Fact] = ["body": .string(String(decoding: body.prefix(self.outputLimit), as: UTF8.self))]
+        facts[OutputLimit.cutFact] = isTruncated || body.count > self.outputLimit ? .strings(["body"]) : nil
+        return facts
     }
 
     func each(
@@ -187,17 +204,19 @@ package struct LiveProbeRunner: ProbeRunner {
             }
             (address, number) = (node.host, known)
         }
-        let probe = HTTPProbe(address: address, port: number, path: asked, timeout: timeout.duration)
+        var probe = HTTPProbe(address: address, port: number, path: asked, timeout: timeout.duration)
+        // The headers and the sizes of chunks count too.
+        probe.readLimit += 2 * (self.outputLimit - min(self.outputLimit, OutputLimit.standard))
         let start = ContinuousClock.now
         switch await probe.get(using: self.prober) {
         case .answered(let response):
             var facts: [String: Fact] = [
                 "answered": .bool(true),
                 "status": .int(Int64(response.status)),
-                "body": .string(String(decoding: response.body.prefix(64 * 1024), as: UTF8.self)),
                 "latency": .span(Milliseconds(ContinuousClock.now - start)),
                 "problem": .string(""),
             ]
+            facts.merge(self.facts(ofBody: response.body, isTruncated: response.isTruncated)) { _, new in new }
             facts["headers"] = ResponseHeaders.lines(response.headers.map { ($0.name, $0.value) }).map { .strings($0) }
             return facts
         case .malformed(let what): return ["answered": .bool(true), "problem": .string("not HTTP: \(what)")]

@@ -31,11 +31,14 @@ package struct HTTPResponse: Hashable, Sendable {
     /// The headers in their original order.
     package var headers: [Field]
     package var body: [UInt8]
+    /// Whether the reader stopped at its limit, so that the body may be incomplete.
+    package let isTruncated: Bool
 
     /// Reads a response whose end is the end of the bytes, or earlier if it says so itself.
     ///
     /// If the reader stopped at its limit (`isTruncated`), the body is the part that arrived.
     package init(parsing bytes: [UInt8], isTruncated: Bool = false) throws(Malformed) {
+        self.isTruncated = isTruncated
         var position = 0
         var lines = try Self.head(of: bytes, from: &position)
         // Interim responses, such as 103 Early Hints, precede the real one.

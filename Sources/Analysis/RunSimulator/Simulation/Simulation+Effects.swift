@@ -170,6 +170,7 @@ extension Simulation {
         // The wait was already described when the step was entered.
         case .waiting: break
         case .halted(let key, let reason): self.note(.note, step: key, "stopping early: \(reason)")
+        case .cleanupStopped(let key, let reason, _): self.note(.note, step: key, "escalating: \(reason)")
         case .chose(let key, let branch): self.choice = (key, branch)
         case .voteCounted(let key, let vote, let have, let needed):
             self.note(.gate, step: key, "\(vote.person) approves\(vote.inputsText) (\(have) of \(needed))")

@@ -144,9 +144,13 @@ struct PropertyMonitor: Hashable, Sendable {
     }
 
     mutating func notify(_ notice: Notice, _ rules: PropertyRules) {
+        self.notify(channels: notice.channels, rules)
+    }
+
+    private mutating func notify(channels: [String], _ rules: PropertyRules) {
         // A notice without channels notifies no one.
-        self.isNotifiedSinceWork = self.isNotifiedSinceWork || !notice.channels.isEmpty
-        for channel in notice.channels {
+        self.isNotifiedSinceWork = self.isNotifiedSinceWork || !channels.isEmpty
+        for channel in channels {
             self.channels |= rules.bit(ofChannel: channel) ?? 0
         }
     }
@@ -162,6 +166,9 @@ struct PropertyMonitor: Hashable, Sendable {
             let findings = outcome == .skipped ? [] : self.judge(key, maySkip: true, rules)
             self.leave(key, outcome, rules)
             return findings
+        case .cleanupStopped(_, _, let channels):
+            self.notify(channels: channels, rules)
+            return []
         case .targetEnded, .retrying, .waiting, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored: return []
         }
     }

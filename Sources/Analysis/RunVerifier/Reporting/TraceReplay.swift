@@ -284,7 +284,8 @@ struct TraceReplay {
             let why = reason.map { ": \($0.prefix(120))" } ?? ""
             self.addLine("'\(key)' \(outcome.rawValue)\(why)", line: self.line(of: key), importance: 3)
         case .left(let key, .skipped, _): self.addLine("'\(key)' is skipped", line: self.line(of: key), importance: 1)
-        case .left, .targetEnded, .retrying, .waiting, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored:
+        case .left, .targetEnded, .retrying, .waiting, .halted, .cleanupStopped, .chose, .voteCounted, .inDoubt,
+            .stopping, .ignored:
             break
         }
     }

@@ -25,6 +25,9 @@ package struct JSONLimits: Hashable, Sendable {
         self.bytes = bytes
         self.depth = depth
     }
+
+    /// The limits for our own records, whose size was checked when they were stored.
+    package static let ofStoredData = JSONLimits(bytes: .max)
 }
 
 extension JSON {

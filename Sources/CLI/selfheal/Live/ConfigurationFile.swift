@@ -71,7 +71,15 @@ struct ConfigurationOption: ParsableArguments {
     }
 
     var resolvedPath: String {
-        self.namedPath ?? Self.defaultPath
+        guard let path = self.namedPath else {
+            return Self.defaultPath
+        }
+        // A shell leaves the tilde in `--config=~/FILE` and in quotes.
+        if path.hasPrefix("~/"), let home = Environment["HOME"] {
+            return (home + path.dropFirst()).absolutePath
+        }
+        // Paths beside the file are joined as text, which is wrong for `..` after a link.
+        return path.split(separator: "/").drop { $0 == ".." || $0 == "." }.contains("..") ? path.absolutePath : path
     }
 
     /// Loads the configuration, or prints its diagnostics to standard error and exits with status 1 or 2.

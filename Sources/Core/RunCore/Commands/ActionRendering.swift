@@ -20,8 +20,9 @@ package enum ActionRendering {
     }
 
     static func render(_ action: RequestAction, _ context: RunContext) -> ActionRendering {
-        guard let url = context.exactText(of: action.url) else {
-            return .refused(context.undetermined("the address", in: [action.url]))
+        guard let url = context.exactText(of: action.url, as: .url) else {
+            let cause = context.problem(with: action.url, [:], as: .url).map { ": \($0)" } ?? ""
+            return .refused(context.undetermined("the address") + context.wording(cause, firstRelease: ""))
         }
         var headers: [Action.Variable] = []
         for header in action.headers {
@@ -100,7 +101,7 @@ extension RunContext {
                     continue
                 }
                 let value = self.evaluate(interpolation.expression, with: extra)
-                guard value.uncertainty == nil else {
+                guard self.uncertainty(of: value) == nil else {
                     return nil
                 }
                 pieces.append(.literal(value.text))

@@ -1,21 +1,34 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
+
 /// Limits the command output that is kept in memory and in the journal.
 ///
 /// A step with a thousand targets must not keep a thousand times the limit of one command. All targets get equal shares
 /// of ``stepLimit``. Unused shares are not redistributed, so the output kept for one host never depends on another's.
 extension CommandReport {
-    /// The maximum size of one stream of one command.
-    package static let outputLimit = 64 * 1_024
+    /// The default size limit of one stream of one command.
+    package static let outputLimit = OutputLimit.standard
     /// The maximum total size of both streams of all commands of a step, for one attempt on each target.
     package static let stepLimit = 8 * 1_024 * 1_024
+    /// The same total for a step with `max_output`.
+    static let raisedStepLimit = 128 << 20
+    /// The total for a probe with `max_output`, whose results for all targets are one journal record.
+    static let raisedProbeLimit = 32 << 20
     /// The marker for omitted output.
     package static let gap = "\n[…]\n"
 
     /// Returns the limit of each stream for this number of targets.
     static func share(of targets: Int) -> Int {
         min(Self.outputLimit, Self.stepLimit / (2 * max(targets, 1)))
+    }
+
+    /// Returns the limit of each stream for this number of targets of a step with `max_output`.
+    ///
+    /// It includes room for the marker, so that an output of exactly `maxOutput` bytes stays whole.
+    static func share(of targets: Int, upTo maxOutput: Int) -> Int {
+        min(maxOutput, Self.raisedStepLimit / (2 * max(targets, 1))) + Self.gap.utf8.count + 1
     }
 
     /// Returns the report with each stream cut to `limit` bytes, keeping its start and end.
@@ -65,8 +78,8 @@ extension RunContext {
     /// Returns the limit for each target of a step.
     ///
     /// The iterations of enclosing loops also share the total.
-    func outputShare(of targets: Int) -> Int {
+    func outputShare(of targets: Int, in state: PlanState) -> Int {
         let sharing = self.scopes.reduce(max(targets, 1)) { $0.multipliedReportingOverflow(by: $1.width).partialValue }
-        return CommandReport.share(of: sharing)
+        return state.maxOutput.map { CommandReport.share(of: sharing, upTo: $0) } ?? CommandReport.share(of: sharing)
     }
 }

@@ -21,7 +21,26 @@ extension TargetCommandMachine {
             self.finish(.cancelled, reason: "done, and stopped before it was verified", step, &context)
             return
         }
-        self.prove(PendingVerification(act: act, until: context.now + act.value.timeout, doubt: doubt), step, &context)
+        var proof = PendingVerification(act: act, until: context.now + act.value.timeout, doubt: doubt)
+        if let doubt, act.value.effectClass == .restarts, !context.binding.followsFirstRules {
+            guard !self.restartsPod(step, context) else {
+                // Only a new uid shows that a pod was replaced, and the runner has seen none.
+                self.undecided(act, doubt, step, &context)
+                return
+            }
+            proof.needsFailure =
+                self.report?.value.hasHostRebooted != true && step.planned.acting?.verify?.expect.expectsChange != true
+        }
+        self.prove(proof, step, &context)
+    }
+
+    private func restartsPod(_ step: StepMachine, _ context: RunContext) -> Bool {
+        guard case .run(let action) = step.planned.state.action, case .service(let name, _) = action.command,
+            let node = self.target.flatMap({ context.inventory[$0] })
+        else {
+            return false
+        }
+        return context.inventory.pod(running: name, on: node) != nil
     }
 
     mutating func prove(_ proof: PendingVerification, _ step: StepMachine, _ context: inout RunContext) {
@@ -30,7 +49,19 @@ extension TargetCommandMachine {
         }
         let targets = self.target.map { [$0] } ?? []
         let timeout = min(max(verify.every, .seconds(1)), .seconds(5))
-        guard let order = ProbeRequest(verify.probe, targets: targets, timeout: timeout, context) else {
+        guard
+            let order = ProbeRequest(
+                verify.probe,
+                targets: targets,
+                timeout: timeout,
+                maxOutput: step.planned.state.maxOutput,
+                context
+            )
+        else {
+            var proof = proof
+            if !context.binding.followsFirstRules {
+                proof.last = context.refusal(of: verify.probe, on: targets)
+            }
             self.giveUp(proof, step, &context)
             return
         }
@@ -55,6 +86,13 @@ extension TargetCommandMachine {
         let names: NamedValues = ["result": result, "results": .list(results), "target": target]
         let isLastProbe = context.now + verify.every >= proof.until
         switch context.verdict(on: verify.expect, with: names) {
+        case .holds where proof.needsFailure:
+            proof.last = "'\(verify.expect.text)' holds, but it may also have held before the restart"
+            proof.isKnown = false
+            guard proof.doubt?.mayStillRun == true else {
+                self.giveUp(proof, step, &context)
+                return
+            }
         case .holds:
             self.finish(.succeeded, reason: proof.doubt.map { "\($0.reason); verified" }, step, &context)
             return
@@ -63,6 +101,7 @@ extension TargetCommandMachine {
                 isLastProbe
                 ? context.explanation(ofFalse: verify.expect, with: names) : "'\(verify.expect.text)' does not hold"
             proof.isKnown = true
+            proof.needsFailure = false
         case .unknown(let why):
             proof.last = context.explanation(ofUnknown: verify.expect, because: why)
             proof.isKnown = false
@@ -100,5 +139,27 @@ extension TargetCommandMachine {
             let rest = doubt.mayStillRun ? "\(proof.last), and it may still run" : proof.last
             self.undecided(proof.act, doubt.with(rest), step, &context)
         }
+    }
+}
+
+extension Expression {
+    /// Whether it holds only if the result differs from an earlier step's, as when it compares boot ids.
+    fileprivate var expectsChange: Bool {
+        func reads(_ node: CELNode, _ isMeant: (String) -> Bool) -> Bool {
+            self.cel.part(node).freeNames.contains(where: isMeant)
+        }
+        func compares(_ new: CELNode, with old: CELNode) -> Bool {
+            let current: Set<String> = ["result", "results"]
+            let fixed: Set<String> = ["parameters", "settings", "cluster", "clusters", "target", "run"]
+            return reads(new) { current.contains($0) } && reads(old) { !current.contains($0) && !fixed.contains($0) }
+        }
+        func expectsChange(_ node: CELNode) -> Bool {
+            switch node.kind {
+            case .all(let clauses): clauses.contains(where: expectsChange)
+            case .binary(.notEqual, let left, let right): compares(left, with: right) || compares(right, with: left)
+            default: false
+            }
+        }
+        return expectsChange(self.cel.root)
     }
 }

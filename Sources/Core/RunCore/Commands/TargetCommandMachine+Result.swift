@@ -9,22 +9,24 @@ import RunVocabulary
 extension TargetCommandMachine {
     /// Returns this target's result as expressions see it.
     func result(_ step: StepMachine, _ context: RunContext) -> CELValue {
+        let name = context.binding.followsFirstRules ? nil : step.planned.state.step
         guard !step.planned.isRequest else {
-            return step.planned.addingOutputs(to: self.answer)
+            return step.planned.addingOutputs(to: self.answer(of: name))
         }
         let result = CommandResult(
             outcome: self.outcome,
             report: self.report,
             attempts: self.attempt,
-            problem: self.reason
+            problem: self.reason,
+            step: name
         )
         return step.planned.addingOutputs(
             to: NodeValue.result(ResultTypes.command, target: self.target, .command(result), in: context)
         )
     }
 
-    /// The response to a request as expressions see it.
-    private var answer: CELValue {
+    /// Returns the response to a request as expressions see it; without a step, a cut body is known.
+    private func answer(of step: StepName?) -> CELValue {
         let isAnswered: Bool
         var status = CELValue.unknown(CELUnknown("it was not answered"))
         if case .exited(let number) = self.report?.value.ending, number > 0 {
@@ -41,6 +43,10 @@ extension TargetCommandMachine {
             json = CELValue(parsed)
         }
         var text = CELValue.string(body)
+        if let step, let reason = self.report?.value.incompleteness(ofErrors: false, "the response of '\(step)'") {
+            text = .unknown(CELUnknown(reason))
+            json = isAnswered ? text : json
+        }
         var headers =
             self.report?.value.headers.map(ResponseHeaders.value(of:))
             ?? .unknown(CELUnknown(isAnswered ? "the headers were not kept" : "there was no response"))
@@ -48,16 +54,42 @@ extension TargetCommandMachine {
             text = .unknown(CELUnknown(CommandReport.assumedReason))
             (status, json, headers) = (text, text, text)
         }
-        return .record(
-            CELRecord(
-                ResultTypes.request.name,
-                fields: [
-                    .init("outcome", .string(self.outcome?.rawValue ?? "")),
-                    .init("succeeded", .bool(self.outcome == .succeeded)), .init("status", status),
-                    .init("body", text), .init("json", json), .init("attempts", .int(Int64(self.attempt))),
-                    .init("headers", headers), .init("problem", .string(self.reason ?? "")),
-                ]
-            )
-        )
+        let fields: [CELRecord.Field] = [
+            .init("outcome", .string(self.outcome?.rawValue ?? "")),
+            .init("succeeded", .bool(self.outcome == .succeeded)), .init("status", status),
+            .init("body", text), .init("json", json), .init("attempts", .int(Int64(self.attempt))),
+            .init("headers", headers), .init("problem", .string(self.reason ?? "")),
+        ]
+        guard self.report?.value.isOutputCut == true else {
+            return .record(CELRecord(ResultTypes.request.name, fields: fields))
+        }
+        return .record(CELRecord(ResultTypes.request.name, source: ResponseFields(fields, body: body)))
+    }
+}
+
+/// The fields of a response whose body was cut.
+final class ResponseFields: PartialTextSource {
+    private let fields: [CELRecord.Field]
+    private let body: String
+
+    init(_ fields: [CELRecord.Field], body: String) {
+        self.fields = fields
+        self.body = body
+    }
+
+    func adding(_ field: CELRecord.Field) -> ResponseFields {
+        ResponseFields(self.fields + [field], body: self.body)
+    }
+
+    var names: [String] {
+        self.fields.map(\.name)
+    }
+
+    func value(of field: String) -> CELValue? {
+        self.fields.first { $0.name == field }?.value
+    }
+
+    func keptText(of field: String) -> String? {
+        field == "body" ? self.body : nil
     }
 }

@@ -43,10 +43,10 @@ extension TargetCommandMachine {
             fingerprint.mix(hasBegun ? 2 : 3)
             fingerprint.mix(self.isInquiring)
         case .verifying(let proof, _):
-            fingerprint.mix(4)
+            fingerprint.mix(proof.needsFailure ? 11 : 4)
             fingerprint.mix(proof.doubt)
         case .betweenProofs(let proof, _):
-            fingerprint.mix(5)
+            fingerprint.mix(proof.needsFailure ? 12 : 5)
             fingerprint.mix(proof.doubt)
             fingerprint.mix(proof.isKnown)
         case .resting: fingerprint.mix(6)

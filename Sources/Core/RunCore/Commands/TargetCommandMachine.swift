@@ -59,6 +59,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         var last = "it was not looked at"
         /// Whether the last probe gave a definite result.
         var isKnown = false
+        /// Whether a passing check would not show that the action happened, because the old process may pass it too.
+        var needsFailure = false
     }
 
     let target: NodeName?

@@ -61,10 +61,11 @@ extension ProbeRequest {
         _ specification: ProbeSpecification,
         targets: [NodeName],
         timeout: Milliseconds,
+        maxOutput: Int? = nil,
         _ context: RunContext
     ) {
         func resolve(_ names: NamedValues) -> Question? {
-            specification.question { context.exactText(of: $0, with: names, isAddress: $1) }
+            specification.question { context.exactText(of: $0, with: names, as: $1) }
         }
         var byTarget: [NodeName: Question] = [:]
         for target in specification.readsTarget ? targets : [] {
@@ -79,6 +80,24 @@ extension ProbeRequest {
         self.init(question: question, targets: targets, timeout: timeout)
         self.questionsByTarget = byTarget
         self.become = specification.become
+        let share = CommandReport.raisedProbeLimit / (2 * max(targets.count, 1))
+        self.outputLimit = maxOutput.map { min($0, max(share, OutputLimit.standard)) }
+    }
+}
+
+extension RunContext {
+    /// Returns the reason that a probe cannot be sent to these targets.
+    func refusal(of probe: ProbeSpecification, on targets: [NodeName]) -> String {
+        var cause: String?
+        let names: [NamedValues] =
+            targets.isEmpty ? [[:]] : targets.map { ["target": NodeValue.value(of: $0, in: self)] }
+        for extra in names where cause == nil && !self.binding.followsFirstRules {
+            _ = probe.question { template, role in
+                cause = cause ?? self.problem(with: template, extra, as: role)
+                return ""
+            }
+        }
+        return self.undetermined("a value in the probe") + (cause.map { ": \($0)" } ?? "")
     }
 }
 
@@ -88,20 +107,20 @@ extension ProbeSpecification {
     }
 
     /// The probe with its templates resolved; `nil` if one of them cannot be.
-    package func question(resolving text: (Template, _ isAddress: Bool) -> String?) -> ProbeRequest.Question? {
+    package func question(resolving text: (Template, TextRole) -> String?) -> ProbeRequest.Question? {
         switch self {
         case .tcp(let port): return .tcp(port: port)
         case .zookeeper(let ask): return .zookeeper(ask)
         case .kafka(let ask): return .kafka(ask)
         case .generic(let call): return call.resolveTexts(text).map { .generic($0) }
         case .http(let http):
-            let (url, path) = (http.url.map { text($0, false) }, http.path.map { text($0, false) } ?? "/")
+            let (url, path) = (http.url.map { text($0, .url) }, http.path.map { text($0, .path) } ?? "/")
             guard let path, url != .some(nil) else {
                 return nil
             }
             return .http(url: url ?? nil, port: http.port, path: path)
         case .ssh(let command, _):
-            let words = command.compactMap { text($0, false) }
+            let words = command.compactMap { text($0, .plain) }
             return words.count == command.count ? .ssh(words) : nil
         }
     }

@@ -12,31 +12,19 @@ extension NodeMonitor {
 
     /// Returns the probe for this node, or `nil` if one of its templates cannot be evaluated from the inventory.
     package func question(about node: Node) -> ProbeRequest.Question? {
-        self.probe.question { Self.text(of: $0, about: node, isAddress: $1) }
-    }
-
-    private static func text(of template: Template, about node: Node, isAddress: Bool) -> String? {
-        var text = ""
-        for part in template.cel.parts {
-            switch part {
-            case .literal(let literal): text += literal
-            case .expression(let interpolation):
-                let value = self.evaluate(interpolation.expression, ["target": NodeValue.unobserved(node)])
-                guard value.uncertainty == nil else {
-                    return nil
-                }
-                text += WebURL.inserting(value.text, after: text, beforePort: isAddress && template.continuesWithPort)
+        self.probe.question { template, role in
+            try? template.render(as: role, isConfigured: { _ in true }) {
+                self.evaluate($0, ["target": NodeValue.unobserved(node)])
             }
         }
-        return text
     }
 
-    private static func evaluate(_ expression: CELExpression, _ variables: [String: CELValue]) -> CELValue {
+    private func evaluate(_ expression: CELExpression, _ variables: [String: CELValue]) -> CELValue {
         do {
             return try expression.evaluate(
                 CELActivation(variables),
                 hostFunctions: HostFunctions.table,
-                costLimit: self.costLimit
+                costLimit: Self.costLimit + (self.maxOutput ?? 0)
             )
         } catch {
             return .unknown(CELUnknown(error.message))
@@ -87,7 +75,7 @@ extension NodeMonitor {
             of: StepName(self.title)
         )
         let variables = ["result": result, "target": target]
-        switch Self.evaluate(healthy.cel, variables) {
+        switch self.evaluate(healthy.cel, variables) {
         case .bool(true): facts["serving"] = .bool(true)
         case .bool(false):
             facts["serving"] = .bool(false)

@@ -21,7 +21,7 @@ extension RunContext {
     /// Says that a text could not be rendered, and names its first unknown value with the reason.
     func undetermined(_ subject: String, in templates: [Template], with extra: NamedValues = [:]) -> String {
         let causes = templates.flatMap(\.cel.interpolations).lazy.compactMap { part in
-            self.evaluate(part.expression, with: extra).uncertainty.map { ": \($0)" }
+            self.uncertainty(of: self.evaluate(part.expression, with: extra)).map { ": \($0)" }
         }
         return self.undetermined(subject) + self.wording(causes.first ?? "", firstRelease: "")
     }

@@ -224,7 +224,7 @@ private final class NodeFields: CELFieldSource {
 }
 
 /// The fields of one target's probe or command result.
-final class ResultFields: CELFieldSource {
+final class ResultFields: PartialTextSource {
     enum Said {
         case facts([String: Fact])
         case command(CommandResult)
@@ -273,8 +273,24 @@ final class ResultFields: CELFieldSource {
         return self.known(field) ?? .unknown(.notInResult(field, of: self.who, problem: self.said["problem"]))
     }
 
+    func keptText(of field: String) -> String? {
+        switch self.said {
+        case .facts(let facts): if case .string(let text)? = facts[field] { text } else { nil }
+        case .command(let result): result.keptText(of: field)
+        }
+    }
+
     /// Returns a field's value, which for `json` and `headers` is derived from the stored facts.
     private func known(_ field: String) -> CELValue? {
+        let source = field == "json" ? "body" : field
+        if case .facts(let facts) = self.said, case .strings(let cut)? = facts[OutputLimit.cutFact],
+            cut.contains(source)
+        {
+            let place = self.who.map { " from \($0)" } ?? ""
+            return .unknown(
+                CELUnknown("the probe's \(source)\(place) was cut at the output limit; \(OutputLimit.remedy)")
+            )
+        }
         if field == "json", case .string(let body)? = self.said["body"] {
             return (try? JSON(parsing: body)).map { CELValue($0) } ?? .unknown(CELUnknown("the body is not JSON"))
         }
@@ -302,9 +318,27 @@ struct CommandResult {
     let report: CopyOnWriteBox<CommandReport>?
     let attempts: Int
     let problem: String?
+    /// The step, for the reason that a text is incomplete; `nil` in a run that uses such a text as if it were whole.
+    let step: StepName?
 
     private var isAssumed: Bool {
         self.report?.value.isAssumed ?? false
+    }
+
+    func keptText(of field: String) -> String? {
+        guard !self.isAssumed else {
+            return nil
+        }
+        return
+            (field == Field.standardError.rawValue
+            ? self.report?.value.standardError : self.report?.value.standardOutput) ?? ""
+    }
+
+    private func text(of field: Field) -> Fact {
+        let reason = self.step.flatMap { step in
+            self.report?.value.incompleteness(ofErrors: field == .standardError, "the \(field.rawValue) of '\(step)'")
+        }
+        return reason.map { .unknown($0) } ?? .string(self.keptText(of: field.rawValue) ?? "")
     }
 
     subscript(field: Field) -> Fact? {
@@ -316,8 +350,7 @@ struct CommandResult {
         case .outcome: .string(self.outcome?.rawValue ?? "")
         case .succeeded: .bool(self.outcome == .succeeded)
         case .attempts: .int(Int64(self.attempts))
-        case .standardOutput: .string(self.report?.value.standardOutput ?? "")
-        case .standardError: .string(self.report?.value.standardError ?? "")
+        case .standardOutput, .standardError: self.text(of: field)
         case .problem: .string(self.problem ?? "")
         case .isOutputCut: .bool(self.report?.value.isOutputCut ?? false)
         case .exitStatus:

@@ -18,7 +18,10 @@ struct OutputReader {
 
     init(_ result: CELRecord, of step: StepName) {
         self.step = step
-        if case .bool(true)? = result["output_cut"] {
+        // Under the first rules a cut stream is known, and either stream makes the outputs unknown.
+        if case .command(let command)? = (result.source as? ResultFields)?.said, command.step == nil,
+            command.report?.value.isOutputCut == true
+        {
             self.text = .unknown(CELUnknown("the output of '\(step)' is too long to be kept whole"))
         } else {
             self.text = result["stdout"] ?? result["body"] ?? .unknown(CELUnknown("'\(step)' has no output"))
@@ -81,6 +84,9 @@ extension CELValue {
             return self
         }
         let value = OutputReader(record, of: step).record(of: outputs)
+        if let source = record.source as? ResponseFields {
+            return .record(CELRecord(record.typeName, source: source.adding(.init(DeclaredFields.outputs, value))))
+        }
         guard let source = record.source as? ResultFields else {
             return .record(CELRecord(record.typeName, fields: record.fields + [.init(DeclaredFields.outputs, value)]))
         }

@@ -88,6 +88,10 @@ final class SharedBinding: Hashable, Sendable {
     let nodeNames: [NodeName]
     /// The values of the nodes before any probe, in inventory order.
     let unobservedNodes: [CELValue]
+    /// The cost limit of one evaluation, far above any reasonable condition and far below a noticeable pause.
+    ///
+    /// It grows with `max_output`, so that expressions can read what the run keeps.
+    let costLimit: Int
 
     init(_ binding: RunBinding) {
         self.binding = binding
@@ -96,6 +100,7 @@ final class SharedBinding: Hashable, Sendable {
                 PlannedStep(state, StateID(region: RegionID(region), index: index))
             }
         }
+        self.costLimit = 1_000_000 + (self.steps.joined().compactMap(\.state.maxOutput).max() ?? 0)
         let nodes = binding.inventory.nodes
         self.nodeNames = nodes.map(\.name)
         self.unobservedNodes = nodes.indices.map { NodeValue.value(ofNodeAt: $0, in: nodes, seen: nil) }

@@ -123,9 +123,6 @@ extension RunContext {
 
     // MARK: Evaluation
 
-    /// The cost limit of one evaluation, far above any reasonable condition and far below a noticeable pause.
-    private static let costLimit = 1_000_000
-
     /// Evaluates an expression with the current facts.
     ///
     /// An error yields unknown, with the error as the reason.
@@ -133,21 +130,21 @@ extension RunContext {
         do {
             let value = try expression.pathTree.evaluate(
                 hostFunctions: HostFunctions.table,
-                costLimit: Self.costLimit
+                costLimit: self.pinned.costLimit
             ) { self.value(of: $0, with: extra) }
-            return value ?? self.evaluate(byName: expression, with: extra)
+            return value ?? self.evaluate(expression, among: self.variables(of: expression, with: extra))
         } catch {
             return .unknown(CELUnknown(error.message))
         }
     }
 
     /// Evaluates an expression by resolving whole names, which is slower but produces error messages.
-    private func evaluate(byName expression: CELExpression, with extra: NamedValues) -> CELValue {
+    func evaluate(_ expression: CELExpression, among variables: [String: CELValue]) -> CELValue {
         do {
             return try expression.evaluate(
-                CELActivation(self.variables(of: expression, with: extra)),
+                CELActivation(variables),
                 hostFunctions: HostFunctions.table,
-                costLimit: Self.costLimit
+                costLimit: self.pinned.costLimit
             )
         } catch {
             return .unknown(CELUnknown(error.message))
@@ -171,41 +168,6 @@ extension RunContext {
         Verdict(self.evaluate(expression, with: extra), of: expression)
     }
 
-    /// Renders a template for a message.
-    ///
-    /// Unknown values are described in place, because a message must always be sent.
-    func text(of template: Template, with extra: NamedValues = [:]) -> String {
-        var text = ""
-        text.reserveCapacity(template.text.utf8.count)
-        for part in template.cel.parts {
-            switch part {
-            case .literal(let literal): text += literal
-            case .expression(let interpolation):
-                let value = self.evaluate(interpolation.expression, with: extra)
-                text += value.uncertainty.map { "(unknown: \($0))" } ?? value.text
-            }
-        }
-        return text
-    }
-
-    /// Renders a template for a command.
-    ///
-    /// Returns `nil` if any value is unknown, because a guessed command must not run.
-    func exactText(of template: Template, with extra: NamedValues = [:], isAddress: Bool = false) -> String? {
-        var text = ""
-        for part in template.cel.parts {
-            switch part {
-            case .literal(let literal): text += literal
-            case .expression(let interpolation):
-                let value = self.evaluate(interpolation.expression, with: extra)
-                guard value.uncertainty == nil else {
-                    return nil
-                }
-                text += WebURL.inserting(value.text, after: text, beforePort: isAddress && template.continuesWithPort)
-            }
-        }
-        return text
-    }
 }
 
 /// The result of a condition: true, false or unknown.
@@ -221,12 +183,5 @@ enum Verdict: Hashable, Sendable {
         case .unknown(let unknown): self = .unknown(reason: unknown.description)
         default: self = .unknown(reason: "'\(expression.text)' is no condition")
         }
-    }
-}
-
-extension Template {
-    /// Whether a colon follows the first part, as in `${{ target.host }}:9093`.
-    var continuesWithPort: Bool {
-        if case .literal(let text) = self.cel.parts.dropFirst().first { text.hasPrefix(":") } else { false }
     }
 }

@@ -56,7 +56,7 @@ struct PreviewRendering {
         if case .request(let request) = action {
             let shown = Action.Request(
                 method: request.method,
-                url: self.text(of: request.url, on: nil),
+                url: self.url(of: request.url),
                 headers: request.headers.map(variable),
                 body: request.body.map { variable(NamedTemplate(name: "body", value: $0)) },
                 expected: request.expected
@@ -96,23 +96,40 @@ struct PreviewRendering {
         }
     }
 
+    private func url(of template: Template) -> String {
+        let pieces = template.cel.parts.flatMap { part -> [URLText.Piece] in
+            switch part {
+            case .literal(let literal): return [.literal(literal)]
+            case .expression(let interpolation):
+                let expression = interpolation.expression
+                guard let value = self.value(of: expression, with: [:]) else {
+                    return [.placeholder(self.text(of: expression, with: [:]))]
+                }
+                return URLText.pieces(of: expression, value, self.context.isConfigured) { self.context.evaluate($0) }
+            }
+        }
+        do {
+            return try URLText.joining(pieces, isPath: false)
+        } catch {
+            return "\(self.text(of: template, on: nil)) (will be refused: \(error.reason))"
+        }
+    }
+
+    /// Returns the value if it is the same whatever happens in the run.
+    private func value(of expression: CELExpression, with extra: NamedValues) -> CELValue? {
+        guard expression.freeNames.allSatisfy({ self.knownNames.contains($0) || extra[$0] != nil }) else {
+            return nil
+        }
+        let value = self.context.evaluate(expression, with: extra)
+        return value.innerUncertainty == nil ? value : nil
+    }
+
     private func text(of expression: CELExpression, with extra: NamedValues) -> String {
         guard self.context.secret(expression) == nil else {
             return "<secret>"
         }
-        if expression.freeNames.allSatisfy({ self.knownNames.contains($0) || extra[$0] != nil }) {
-            let value = self.context.evaluate(expression, with: extra)
-            if value.isFullyKnown {
-                return value.text
-            }
-        }
-        return "${{ \(expression.text.split(whereSeparator: \.isWhitespace).joined(separator: " ")) }}"
-    }
-}
-
-extension CELValue {
-    fileprivate var isFullyKnown: Bool {
-        if case .list(let elements) = self { elements.allSatisfy(\.isFullyKnown) } else { self.uncertainty == nil }
+        return self.value(of: expression, with: extra)?.text
+            ?? "${{ \(expression.text.split(whereSeparator: \.isWhitespace).joined(separator: " ")) }}"
     }
 }
 

@@ -194,12 +194,7 @@ struct RunbookMachine: Hashable, Sendable {
             self.stage = .ready
             let ending = context.within(outer) { sequence.value.make(move, &$0) }
             self.stage = .finally(sequence)
-            guard ending != nil else {
-                return nil
-            }
-            self.restoreReason(&context)
-            context.removeUndoEntries(under: "\(self.prefix)finally/")
-            return self.end()
+            return ending.map { self.endFinally($0, &context) }
         case .ready, .over: return nil
         }
     }
@@ -309,6 +304,29 @@ struct RunbookMachine: Hashable, Sendable {
         self.keepReason(context)
         self.stage = .finally(CopyOnWriteBox(SequenceMachine(region: region, prefix: "\(self.prefix)finally/")))
         return self.make(.enter, &context)
+    }
+
+    private mutating func endFinally(_ ending: SequenceMachine.Ending, _ context: inout RunContext) -> Ending {
+        self.restoreReason(&context)
+        context.removeUndoEntries(under: "\(self.prefix)finally/")
+        guard !context.binding.followsFirstRules else {
+            return self.end()
+        }
+        let wasFine = self.verdict == .succeeded || self.verdict == .notNeeded
+        switch ending {
+        case .failed(let key, _, let why):
+            guard let stop = StoppedCleanup(at: key, because: why, of: self.regions, in: context.plan) else {
+                break
+            }
+            self.verdict = .escalated
+            context.failedStep = wasFine ? key.text : context.failedStep
+            context.reason = context.reason.isEmpty ? stop.reason : "\(context.reason); \(stop.reason)"
+            context.note(.cleanupStopped(key, reason: stop.reason, channels: stop.channels))
+        case .finished(let outcome, let reason) where wasFine && (outcome == .failed || outcome == .escalated):
+            (self.verdict, context.reason) = (outcome, reason)
+        case .completed, .finished, .cancelled: break
+        }
+        return self.end()
     }
 
     private mutating func keepReason(_ context: RunContext) {

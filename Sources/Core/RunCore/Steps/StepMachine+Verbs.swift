@@ -19,10 +19,11 @@ extension StepMachine {
                     action.probe,
                     targets: nodes,
                     timeout: self.timeout ?? action.timeout,
+                    maxOutput: self.planned.state.maxOutput,
                     context
                 )
             else {
-                return StepCompletion(.refused, reason: context.undetermined("a value in the probe"))
+                return StepCompletion(.refused, reason: context.refusal(of: action.probe, on: nodes))
             }
             let request = context.nextRequest()
             self.phase = .probing(request, order)
@@ -56,8 +57,16 @@ extension StepMachine {
         switch Targeting.resolve(action.targets, context) {
         case .refused(let reason): return StepCompletion(.refused, reason: reason)
         case .nodes(let nodes):
-            guard let order = ProbeRequest(action.probe, targets: nodes, timeout: action.probeTimeout, context) else {
-                return StepCompletion(.refused, reason: context.undetermined("a value in the probe"))
+            guard
+                let order = ProbeRequest(
+                    action.probe,
+                    targets: nodes,
+                    timeout: action.probeTimeout,
+                    maxOutput: self.planned.state.maxOutput,
+                    context
+                )
+            else {
+                return StepCompletion(.refused, reason: context.refusal(of: action.probe, on: nodes))
             }
             var watch = WaitMachine(order: order, until: context.now + (self.timeout ?? action.timeout))
             watch.sendProbes(&context)
@@ -78,7 +87,7 @@ extension StepMachine {
             }
             var command = CommandMachine(
                 targets: action.targets == nil ? [nil] : nodes,
-                outputLimit: context.outputShare(of: nodes.count)
+                outputLimit: context.outputShare(of: nodes.count, in: self.planned.state)
             )
             let completion = command.begin(self, &context)
             self.phase = .commanding(command)
@@ -88,7 +97,8 @@ extension StepMachine {
 
     /// Starts a request, which the engine itself sends like a command.
     mutating func beginRequest(_ context: inout RunContext) -> StepCompletion? {
-        var command = CommandMachine(targets: [nil], outputLimit: CommandReport.outputLimit)
+        let limit = self.planned.state.maxOutput.map { _ in context.outputShare(of: 1, in: self.planned.state) }
+        var command = CommandMachine(targets: [nil], outputLimit: limit ?? CommandReport.outputLimit)
         let completion = command.begin(self, &context)
         self.phase = .commanding(command)
         return completion

@@ -14,6 +14,8 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
     package var healthy: Expression?
     /// The typed values that `healthy` reads from the probe's text.
     package var outputs: [StepOutput]?
+    /// The number of bytes kept of each text, or `nil` for the default.
+    package var maxOutput: Int?
     /// The probe interval, or `nil` for the configured default.
     package var every: Milliseconds?
     /// The probe timeout.
@@ -26,6 +28,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         probe: ProbeSpecification,
         healthy: Expression? = nil,
         outputs: [StepOutput]? = nil,
+        maxOutput: Int? = nil,
         every: Milliseconds? = nil,
         timeout: Milliseconds? = nil,
         isOptional: Bool = false
@@ -34,6 +37,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         self.probe = probe
         self.healthy = healthy
         self.outputs = outputs
+        self.maxOutput = maxOutput
         self.every = every
         self.timeout = timeout
         self.isOptional = isOptional
@@ -49,6 +53,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         case probe = "probe"
         case healthy = "healthy"
         case outputs = "outputs"
+        case maxOutput = "maxOutput"
         case every = "every"
         case timeout = "timeout"
         case isOptional = "isOptional"

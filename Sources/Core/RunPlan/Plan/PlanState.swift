@@ -29,6 +29,8 @@ package struct PlanState: Hashable, Sendable, Codable {
     package var maxVisits = 1
     package var routes: Routes
     package var outputs: [StepOutput]?
+    /// The number of bytes kept of each text of each target, or `nil` for the default.
+    package var maxOutput: Int?
 
     package init(step: StepName, place: Place, action: PlanAction, routes: Routes) {
         self.step = step
@@ -52,6 +54,7 @@ package struct PlanState: Hashable, Sendable, Codable {
         case maxVisits = "maxVisits"
         case routes = "routes"
         case outputs = "outputs"
+        case maxOutput = "maxOutput"
     }
 }
 

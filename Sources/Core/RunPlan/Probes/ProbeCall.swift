@@ -46,13 +46,16 @@ package struct ProbeCall<Text: Sendable>: Sendable {
     }
 
     /// Transforms every text, and returns `nil` if any transformation does.
-    ///
-    /// `isAddress` is true for the arguments in which an IPv6 address needs brackets before a port.
-    package func resolveTexts<New>(_ transform: (Text, _ isAddress: Bool) -> New?) -> ProbeCall<New>? {
+    package func resolveTexts<New>(_ transform: (Text, TextRole) -> New?) -> ProbeCall<New>? {
         var texts: [String: New] = [:]
         for argument in self.descriptor.arguments {
-            let isAddress = argument.type == .host || argument.type == .hostAndPort
-            texts[argument.name] = self.texts[argument.name].flatMap { transform($0, isAddress) }
+            let role: TextRole =
+                switch argument.type {
+                case .host, .hostAndPort: .address
+                case .url: .url
+                default: .plain
+                }
+            texts[argument.name] = self.texts[argument.name].flatMap { transform($0, role) }
         }
         return texts.count == self.texts.count
             ? ProbeCall<New>(self.descriptor, texts: texts, literals: self.literals) : nil

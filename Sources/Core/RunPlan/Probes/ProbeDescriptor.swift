@@ -161,3 +161,8 @@ package struct ProbeHealthRule: Sendable {
         self.evaluate = evaluate
     }
 }
+
+extension ProbeDescriptor {
+    /// The maximum number of characters that a health rule quotes from a result.
+    static let problemLength = 500
+}

@@ -20,6 +20,17 @@ extension RunbookCompiler {
         return self.outputs(step.outputs)
     }
 
+    mutating func maxOutput(of step: StepSyntax) -> Int? {
+        guard let limit = step.maxOutput else {
+            return nil
+        }
+        if !step.hasOutputLimit {
+            let help = "it limits the output of 'run', of 'request', and of 'probe' or 'wait' with ssh or http"
+            self.report(.keyWithoutEffect("max_output", verb: step.verb.word, at: limit.span, help: help))
+        }
+        return limit.value
+    }
+
     mutating func outputs(_ outputs: [DeclaredValueSyntax]) -> [StepOutput] {
         outputs.compactMap { output in
             self.type(of: output, "output").map {
@@ -86,6 +97,13 @@ extension StepSyntax {
         }
     }
 
+    fileprivate var hasOutputLimit: Bool {
+        switch self.verb {
+        case .probe, .wait: self.probe?.hasOutputLimit ?? true
+        default: self.mayHaveOutputs
+        }
+    }
+
     /// The step's outputs, or its inputs if it is a gate.
     var declaredValues: [DeclaredValueSyntax] {
         if case .approve(let gate) = self.verb { gate.inputs } else { self.outputs }
@@ -96,6 +114,11 @@ extension ProbeKindSyntax {
     /// Whether the result has a text from which outputs can be read.
     var yieldsText: Bool {
         [.ssh, .http, .plugin].contains(self.descriptor)
+    }
+
+    /// Whether `max_output` applies to it.
+    var hasOutputLimit: Bool {
+        [.ssh, .http].contains(self.descriptor)
     }
 }
 

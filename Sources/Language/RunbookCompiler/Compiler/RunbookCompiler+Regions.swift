@@ -126,6 +126,7 @@ extension RunbookCompiler {
             state.pause = loop.computedPause.flatMap { self.expression($0, expecting: .duration, in: scope.types) }
         }
         state.outputs = self.outputs(of: step)
+        state.maxOutput = self.maxOutput(of: step)
         state.undo = self.undo(of: step, scope)
         state.retry = step.retry.flatMap { self.retry($0, of: step) }
         self.checkKeys(step)

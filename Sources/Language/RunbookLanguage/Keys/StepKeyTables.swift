@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import KeyTables
+package import KeyTables
 import RunPlan
 import RunVocabulary
 
@@ -57,6 +57,11 @@ extension KeyTable {
             "outputs",
             .map(.table(.output), keys: .runbookIdentifier),
             "Typed values in the command's output or the response. Expressions read them as 'steps.ID.outputs.NAME'."
+        ),
+        Key(
+            "max_output",
+            .outputSize,
+            "The size limit of each stream, or of a response's body, for each target. A longer text is unknown. Defaults to 64KiB."
         ),
         Key(
             "undo",
@@ -129,4 +134,9 @@ extension KeyTable {
             Key("every", .duration, "The time between probes. Defaults to 1s."),
         ]
     )
+}
+
+extension ValueType {
+    /// The value of `max_output`.
+    package static let outputSize = ValueType.text(matching: "^[0-9]+ *(KiB|MiB)?$", label: "1KiB to 16MiB")
 }

@@ -6,8 +6,20 @@ import RunPlan
 import RunbookSource
 import RunbookYAML
 
-/// Parses `outputs` and `inputs`.
+/// Parses `outputs`, `max_output` and `inputs`.
 extension RunbookParser {
+    func maxOutput(_ reader: inout MappingReader) -> Spanned<Int>? {
+        guard let node = reader.take("max_output") else {
+            return nil
+        }
+        guard let bytes = node.scalar.flatMap({ OutputLimit.bytes(in: $0.text) }) else {
+            let help = "write 512KiB or 4MiB; keep longer output in a file on the host"
+            self.sink.report(.wrongShape("'max_output'", needed: "a size from 1KiB to 16MiB", found: node, help: help))
+            return nil
+        }
+        return Spanned(bytes, at: node.span)
+    }
+
     func outputs(_ reader: inout MappingReader) -> [DeclaredValueSyntax] {
         (reader.named("outputs", "a mapping of names to types") ?? []).map { name, node in
             self.declaredValue(.output, name, node, DeclaredType.Kind.allCases) { value, reader in

@@ -59,6 +59,7 @@ extension RunbookParser {
         var own = StepSyntax.OwnKeys()
         own.maxVisits = reader.int("max_visits")
         own.outputs = self.outputs(&reader)
+        own.maxOutput = self.maxOutput(&reader)
         own.next = reader.text("next")
         own.isTimeoutMisspelt = verb != nil && !keys.hasTimeout && reader.hasMisspelling(of: ["timeout"])
         own.routes = self.routes(&reader)

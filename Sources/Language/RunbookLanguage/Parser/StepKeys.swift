@@ -10,10 +10,11 @@ package enum StepKeys {
         switch verb {
         case "run", "request": ["steps"]
         case "probe", "wait": ["steps", "require", "retry", "verify", "undo"]
-        case "call": ["steps", "require", "retry", "verify", "timeout", "outputs"]
-        case "for_each": ["require", "retry", "verify", "timeout", "undo", "outputs"]
-        case "choose", "finish": ["steps", "require", "retry", "verify", "timeout", "undo", "next", "outputs"]
-        default: ["steps", "require", "retry", "verify", "timeout", "undo", "outputs"]
+        case "call": ["steps", "require", "retry", "verify", "timeout", "outputs", "max_output"]
+        case "for_each": ["require", "retry", "verify", "timeout", "undo", "outputs", "max_output"]
+        case "choose", "finish":
+            ["steps", "require", "retry", "verify", "timeout", "undo", "next", "outputs", "max_output"]
+        default: ["steps", "require", "retry", "verify", "timeout", "undo", "outputs", "max_output"]
         }
     }
 }

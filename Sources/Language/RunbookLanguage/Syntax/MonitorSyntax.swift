@@ -11,10 +11,11 @@ package struct MonitorSyntax: Sendable {
     package let probe: ProbeKindSyntax?
     package let healthy: ExpressionSyntax?
     package let outputs: [DeclaredValueSyntax]
+    package let maxOutput: Spanned<Int>?
     /// The probe's key, such as `http`, with its position.
     package let method: Spanned<String>?
 
-    /// Reads the probe, `healthy` and `outputs` from a mapping.
+    /// Reads the probe, `healthy`, `outputs` and `max_output` from a mapping.
     ///
     /// The caller reads its other keys.
     package init(_ reader: inout MappingReader) {
@@ -22,6 +23,7 @@ package struct MonitorSyntax: Sendable {
         self.method = reader.pairs(of: words).first.map { Spanned($0.key.text, at: $0.key.span) }
         self.healthy = reader.expression("healthy")
         self.outputs = RunbookParser(sink: reader.sink).outputs(&reader)
+        self.maxOutput = RunbookParser(sink: reader.sink).maxOutput(&reader)
         self.probe = RunbookParser(sink: reader.sink).requiredProbe(&reader)
     }
 }

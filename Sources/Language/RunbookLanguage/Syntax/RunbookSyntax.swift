@@ -241,6 +241,7 @@ package final class StepSyntax: Sendable {
     package let undo: [StepSyntax]
     package let undoKey: SourceSpan?
     package let outputs: [DeclaredValueSyntax]
+    package let maxOutput: Spanned<Int>?
     /// The values of unknown keys, which may have been meant as jump targets.
     package let unknownKeyValues: [String]
     package let verb: VerbSyntax
@@ -267,6 +268,7 @@ package final class StepSyntax: Sendable {
         self.undo = own.undo
         self.undoKey = own.undoKey
         self.outputs = own.outputs
+        self.maxOutput = own.maxOutput
         self.unknownKeyValues = own.unknownKeyValues
     }
 
@@ -293,6 +295,7 @@ package final class StepSyntax: Sendable {
         var undo: [StepSyntax] = []
         var undoKey: SourceSpan?
         var outputs: [DeclaredValueSyntax] = []
+        var maxOutput: Spanned<Int>?
         var unknownKeyValues: [String] = []
     }
 }

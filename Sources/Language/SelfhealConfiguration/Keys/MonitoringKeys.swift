@@ -66,6 +66,11 @@ extension KeyTable {
             "Typed values in the result of 'plugin', 'http' or 'ssh', for 'result.outputs.NAME'."
         ),
         Key(
+            "max_output",
+            .outputSize,
+            "The size limit of the output of 'ssh' and the body of 'http'. A longer text is unknown. Defaults to 64KiB."
+        ),
+        Key(
             "interval",
             .duration(atLeast: .seconds(1)),
             "The time between probes. Defaults to 'monitoring.interval'."

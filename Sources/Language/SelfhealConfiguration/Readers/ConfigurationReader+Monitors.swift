@@ -101,7 +101,12 @@ extension ConfigurationReader {
         return (
             entry,
             entry.applied(
-                to: NodeMonitor(probe: checked.probe, healthy: checked.healthy, outputs: checked.outputs),
+                to: NodeMonitor(
+                    probe: checked.probe,
+                    healthy: checked.healthy,
+                    outputs: checked.outputs,
+                    maxOutput: checked.maxOutput
+                ),
                 settings
             )
         )
@@ -238,7 +243,12 @@ extension ConfigurationReader {
             }
             monitor = known
         case .probe(let checked):
-            monitor = NodeMonitor(probe: checked.probe, healthy: checked.healthy, outputs: checked.outputs)
+            monitor = NodeMonitor(
+                probe: checked.probe,
+                healthy: checked.healthy,
+                outputs: checked.outputs,
+                maxOutput: checked.maxOutput
+            )
             if let port = checked.probe.port(of: node), node.port(named: port) == nil {
                 self.sink.reportOnce(
                     .monitorOfNoPort(port, node.name.text, known: node.ports.keys.sorted(), at: entry.name.span)

@@ -94,6 +94,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
             switch effect {
             case .note(.entered(_, let verb, _)) where verb != "finish": hasNotified = false
             case .note(.left(_, let outcome, _)) where outcome == .timedOut: hasNotified = false
+            case .note(.cleanupStopped): hasNotified = true
             case .finish(let outcome, let reason) where !hasNotified && [.failed, .escalated].contains(outcome):
                 let why = reason.isEmpty ? "" : ": \(reason)"
                 return "\(outcome.rawValue)\(why). For details: selfheal show \(self.run)"

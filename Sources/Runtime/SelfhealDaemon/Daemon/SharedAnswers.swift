@@ -45,6 +45,7 @@ struct SharingProber: ProbeRunner {
             timeout: time ?? monitor.timeout ?? self.settings.timeout
         )
         order.become = monitor.probe.become
+        order.outputLimit = monitor.maxOutput
         // With half the interval, each monitor still gets a new result every time.
         let lifetime = self.settings.interval(of: monitor).duration / 2
         let facts = await self.answers.answer(to: order, youngerThan: lifetime) { [order] in

@@ -99,7 +99,7 @@ package struct OperatorClient: Sendable {
         defer { client.close() }
         let body = try JSONEncoding.encode(request).bytes
         for try await reply in try await client.stream(body, timeout: self.timeLimit) {
-            let update: RunProgress = try JSONDecoding.decode(from: JSON(parsing: reply))
+            let update: RunProgress = try JSONDecoding.decode(from: JSON(parsing: reply, limits: .ofStoredData))
             guard try hear(update) else {
                 break
             }

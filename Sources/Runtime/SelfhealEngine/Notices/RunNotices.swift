@@ -53,6 +53,12 @@ struct RunNotices: Sendable {
                 let kind: OutboxMessage.Kind = outcome == .succeeded || outcome == .notNeeded ? .runHealed : .runEnded
                 let text = "Run \(run) ended as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
                 self.followUp(kind, id: "\(run)-ended", step: nil, text, at: moment, &changes)
+            case .note(.cleanupStopped(let step, let reason, let own)):
+                let channels = own + self.configuration().watch.channels.filter { !own.contains($0) }
+                let text = "Run \(run) needs an operator: \(reason). For details: selfheal show \(run)"
+                let id = NoticeID("\(run)-\(step)-cleanup")
+                let notice = Notice(id: id, step: step, channels: channels, severity: .critical, message: text)
+                self.add(self.message(notice, at: moment), to: channels, &changes)
             case .observe, .probe, .act, .inquire, .stop, .note: break
             }
         }

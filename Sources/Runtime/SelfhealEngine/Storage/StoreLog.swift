@@ -82,7 +82,9 @@ package struct StoreLog: RunLog {
             }
             let record = event.record
             bytes += record.body.count
-            if records.count == JournalLimits.recordsPerAppend || bytes > JournalLimits.bytesPerAppend {
+            if records.count == JournalLimits.recordsPerAppend
+                || bytes > JournalLimits.bytesPerAppend && !records.isEmpty
+            {
                 try await self.write(records, nil, audited, outbox)
                 (audited, outbox) = ([], OutboxChanges())
                 records.removeAll(keepingCapacity: true)

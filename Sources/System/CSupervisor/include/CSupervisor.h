@@ -32,10 +32,10 @@ struct supervisor_order {
 enum supervisor_outcome {
     /// The command exited. As in a shell, `status` is 128 plus the signal number if a signal ended it.
     supervisor_exited = 1,
-    /// The command timed out or was stopped, and its session is empty.
+    /// The command timed out or was stopped, and its descendants are gone.
     supervisor_timed_out = 2,
     supervisor_stopped = 3,
-    /// A process of the session survived SIGKILL.
+    /// A descendant survived SIGKILL, or has detached itself.
     supervisor_stuck = 4,
     /// The receipt was sealed before the command started.
     supervisor_sealed = 5,
@@ -56,6 +56,28 @@ struct supervisor_report {
 ///
 /// `variables` is the environment of the supervisor and its commands, as NUL-terminated `NAME=value` strings. Returns the engine's end of the socket, or -1 with errno set.
 int supervisor_start(const char *variables, size_t size);
+
+/// The processes of a command: those in its session, and those in the sessions that its descendants have created.
+struct descendants {
+    /// The session's leader and its start time in ticks since boot.
+    int32_t leader;
+    int64_t birth;
+    /// Whether other sessions are left alone.
+    int32_t is_session_only;
+    /// The other sessions that the last scan found.
+    int32_t sessions[256];
+    int32_t session_count;
+};
+
+/// Sends a signal, or none if it is 0, to the live descendants. Returns their number, or -1 if they cannot all be listed.
+///
+/// It lists them first, because a parent that dies leaves no trace of its children.
+int descendants_signal(struct descendants *descendants, int number);
+
+/// Returns whether a process has left both the command's sessions and its parent, as a daemon does.
+///
+/// Such a process still has the command's marker variable, or writes to the output files in `folder`, which may be NULL.
+int descendants_have_detached(const struct descendants *descendants, const char *folder);
 
 /// Renames a directory to a receipt's name. Returns 0, or -1 with errno set: EEXIST if that receipt exists.
 int receipt_name(const char *folder, const char *name);

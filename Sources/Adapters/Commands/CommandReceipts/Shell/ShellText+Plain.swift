@@ -32,7 +32,7 @@ extension ShellText {
         # Gives session $1, whose leader started at tick $2, two seconds to end.
         h_await() {
             h_clock || return 0
-            h_until=$((h_now + 200))
+            h_until=$((h_now + 200)) h_below=
             while h_members "$1" "$2"; [ "$h_left" ]; do
                 [ "$h_now" -lt "$h_until" ] || return 1
                 h_nap
@@ -90,6 +90,8 @@ extension ShellText {
         echo "leader $$ $h_birth"
         printf '\n%s begin\n' "$h_nonce" >&4
         printf '\n%s started %s\n' "$h_nonce" "$$ $h_birth" >&3 || exit 1
+        [ "$h_birth" ] && h_lead=$h_session && { [ "$h_lead" = "$$" ] || h_stat "$h_lead"; } &&
+            export SELFHEAL_COMMAND_ID="$h_lead.$h_birth."
         """#
     )
 }

@@ -11,7 +11,7 @@
 //     out, err    the command's output; `.head` and `.tail` are added once it has been truncated
 //     room        empty; it was filled once to check for free space
 //     stop        v1 timeout|stopped UPTIME GRACE .              a stop was requested
-//     stuck       the session survived KILL
+//     stuck       a descendant survived KILL, or has detached itself
 //     .swept/RUN  next to the receipts: the run has ended, and some of its receipts were removed
 //     status      v1 CODE exited|timeout|stopped UPTIME .        the command has ended
 //     status.new  space that is reserved for `status`, in case the disk fills up

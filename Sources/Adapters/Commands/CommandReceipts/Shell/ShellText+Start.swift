@@ -176,7 +176,7 @@ extension ShellText {
         [ "$h_boss" = "$$" ] || { kill -s KILL "$h_watcher"; exit 1; }
         h_how=exited
         if [ -e "$h_e/stop" ]; then
-            # The watcher is killing the session, and writes the status when it is empty.
+            # The watcher is killing the descendants, and exits when they are gone.
             wait "$h_watcher"
             h_ended=$?
             h_read_stop
@@ -328,6 +328,7 @@ extension ShellText {
             [ -s "$h_e/pid" ] || printf '' >"$h_e/sealed"
             exit 1
         }
+        export SELFHEAL_COMMAND_ID="$$.$h_birth."
         """#
     )
 

@@ -13,11 +13,11 @@ import SystemPackage
 /// ```
 ///     started ──EOF and exit──▶ exited
 ///        │ time is up, or cancelled: TERM, KILL
-///        ├── nothing of the session is left ──▶ ended
-///        └── something is ────────────────────▶ broken
+///        ├── no descendant is left ───────────▶ ended
+///        └── one is ──────────────────────────▶ broken
 /// ```
 ///
-/// A process that left the session may hold the pipe open indefinitely. The transport does not wait for it beyond the
+/// A process that has detached itself may hold the pipe open indefinitely. The transport does not wait for it beyond the
 /// timeout.
 struct LocalTransport: ShellTransport {
     /// The time from TERM to KILL, and from KILL to giving up.
@@ -30,7 +30,8 @@ struct LocalTransport: ShellTransport {
         timeout: Duration,
         onBytes: @escaping @Sendable ([UInt8]) -> Void
     ) async -> ShellResult {
-        await self.stream(script, timeout: timeout) { stream, bytes in
+        // The script may have started a command with a receipt, which must outlive it.
+        await self.launch(script, timeout: timeout, endsDescendants: false) { stream, bytes in
             if stream == .standardOutput {
                 onBytes(bytes)
             }
@@ -44,7 +45,16 @@ struct LocalTransport: ShellTransport {
         timeout: Duration,
         onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
     ) async -> ShellResult {
-        let shell = LocalShell(environment: self.environment)
+        await self.launch(script, timeout: timeout, endsDescendants: true, onOutput: onOutput)
+    }
+
+    private func launch(
+        _ script: RemoteScript,
+        timeout: Duration,
+        endsDescendants: Bool,
+        onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
+    ) async -> ShellResult {
+        let shell = LocalShell(environment: self.environment, endsDescendants: endsDescendants)
         let task = Task.immediate { await shell.run(script, onOutput: onOutput) }
         let timer = Task {
             guard (try? await Task.sleep(for: timeout, clock: .continuous)) != nil else {
@@ -69,7 +79,7 @@ struct LocalTransport: ShellTransport {
 /// One local shell and its single result.
 private final class LocalShell: Sendable {
     private struct State {
-        var session: pid_t?
+        var processes: LocalProcesses?
         var hasStarted = false
         var isEnding = false
         var result: ShellResult?
@@ -77,10 +87,12 @@ private final class LocalShell: Sendable {
     }
 
     private let environment: LocalEnvironment
+    private let endsDescendants: Bool
     private let state = Mutex(State())
 
-    init(environment: LocalEnvironment) {
+    init(environment: LocalEnvironment, endsDescendants: Bool) {
         self.environment = environment
+        self.endsDescendants = endsDescendants
     }
 
     func run(
@@ -101,9 +113,12 @@ private final class LocalShell: Sendable {
                 output: .sequence,
                 error: .sequence
             ) { execution in
-                let session = execution.processIdentifier.value
+                let processes = LocalProcesses(
+                    of: execution.processIdentifier.value,
+                    withDescendants: self.endsDescendants
+                )
                 self.state.withLock { state in
-                    state.session = session
+                    state.processes = processes
                     state.hasStarted = true
                 }
                 try await withThrowingDiscardingTaskGroup { group in
@@ -160,7 +175,7 @@ private final class LocalShell: Sendable {
         waiting?.resume(returning: result)
     }
 
-    /// Kills the whole session, and reports whether it is gone.
+    /// Kills the shell's processes, and reports whether they are gone.
     func end(_ cause: ShellResult.EarlyEnd, after what: String, grace: Duration) async {
         let isFirst = self.state.withLock { state in
             guard !state.isEnding, state.result == nil else {
@@ -172,7 +187,7 @@ private final class LocalShell: Sendable {
         guard isFirst else {
             return
         }
-        guard let session = await self.session(within: grace) else {
+        guard var processes = await self.processes(within: grace) else {
             self.deliver(
                 .broken(reason: "the start of the local shell was not confirmed before \(what)"),
                 isEnding: true
@@ -180,8 +195,11 @@ private final class LocalShell: Sendable {
             return
         }
         for signal in [SIGTERM, SIGKILL] {
-            LocalProcesses.signal(signal, session: session)
-            if await self.isGone(session, within: grace) {
+            processes.signal(signal)
+            if await processes.end(within: grace) {
+                guard !processes.haveDetached else {
+                    break
+                }
                 self.deliver(.ended(cause), isEnding: true)
                 return
             }
@@ -193,60 +211,14 @@ private final class LocalShell: Sendable {
     }
 
     /// Waits for the session id, because the shell may start before it is recorded.
-    private func session(within grace: Duration) async -> pid_t? {
+    private func processes(within grace: Duration) async -> LocalProcesses? {
         let end = ContinuousClock.now + grace
         while ContinuousClock.now < end {
-            if let session = self.state.withLock({ $0.session }) {
-                return session
+            if let processes = self.state.withLock({ $0.processes }) {
+                return processes
             }
             try? await Task.sleep(for: .milliseconds(5))
         }
         return nil
-    }
-
-    private func isGone(_ session: pid_t, within grace: Duration) async -> Bool {
-        let end = ContinuousClock.now + grace
-        repeat {
-            if LocalProcesses.members(of: session).isEmpty {
-                return true
-            }
-            try? await Task.sleep(for: .milliseconds(20))
-        } while ContinuousClock.now < end
-        return false
-    }
-}
-
-/// Reads a session's processes from `/proc`.
-private enum LocalProcesses {
-    /// Returns the session's processes, excluding zombies.
-    static func members(of session: pid_t) -> [pid_t] {
-        let found = self.scan(for: session)
-        // A scan misses a child whose parent starts it and exits meanwhile. A paused process group can do neither.
-        guard found.isEmpty, kill(-session, SIGSTOP) == 0 else {
-            return found
-        }
-        defer { kill(-session, SIGCONT) }
-        return self.scan(for: session)
-    }
-
-    private static func scan(for session: pid_t) -> [pid_t] {
-        guard let names = ThisMachine.names(in: "/proc") else {
-            // If `/proc` is unreadable, do not claim that the session is empty.
-            return [session]
-        }
-        return names.filter { pid_t($0) != nil }.compactMap { name in
-            guard let process = ThisMachine.process(name), process.session == session,
-                !["Z", "X"].contains(process.state)
-            else {
-                return nil
-            }
-            return pid_t(name)
-        }
-    }
-
-    static func signal(_ signal: Int32, session: pid_t) {
-        for process in self.members(of: session) {
-            kill(process, signal)
-        }
     }
 }

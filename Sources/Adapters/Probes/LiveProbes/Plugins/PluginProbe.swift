@@ -15,7 +15,6 @@ struct PluginProbe {
     }
 
     private static let protocolVersion: JSON = 1
-    private static let messageLimit = 500
 
     let call: ProbeCall<String>
     let node: Node?
@@ -93,7 +92,10 @@ struct PluginProbe {
         // An interpreter that crashes also exits with 1 or 2, but prints only to standard error.
         guard ProbeDescriptor.nagiosStates.indices.contains(output.status), output.status == 0 || !message.isEmpty
         else {
-            throw Unusable(reason: message.isEmpty ? output.summary : "exited with status \(output.status): \(message)")
+            throw Unusable(
+                reason: message.isEmpty
+                    ? output.summary : "exited with status \(output.status): \(MetricText.cut(message))"
+            )
         }
         return ["state": .string(ProbeDescriptor.nagiosStates[output.status]), "message": .string(message)]
     }
@@ -107,7 +109,7 @@ struct PluginProbe {
     }
 
     private static func firstLine(of text: String) -> String {
-        text.prefix(self.messageLimit).prefix { !$0.isNewline }.printableLines
+        text.prefix { !$0.isNewline }.printableLines
     }
 
     private static func json(_ node: Node) -> JSON {

@@ -10,8 +10,8 @@ extension ProbeDescriptor {
         fields: [
             .answered,
             ProbeField("status", .int, "The HTTP status."),
-            ProbeField("body", .string, "The first 64 KiB of the body."),
-            ProbeField("json", .dyn, "The parsed body; unknown if it is not JSON."),
+            ProbeField("body", .string, "The body; unknown if it is longer than 'max_output'."),
+            ProbeField("json", .dyn, "The parsed body; unknown if it is not JSON or was cut."),
             ProbeField("headers", .map(.string, .string), "The response headers, with names in lower case."),
             .latency, .problem,
         ],

@@ -29,7 +29,9 @@ extension ProbeDescriptor {
             }
             if !isReady, facts["problem"]?.text.isEmpty ?? true {
                 let reason = facts["reason"].map { $0.text.isEmpty ? "" : ": \($0.text)" } ?? ""
-                facts["problem"] = .string("not ready: \(facts["not_ready"]?.text ?? "")\(reason)")
+                facts["problem"] = .string(
+                    "not ready: \(facts["not_ready"]?.text.prefix(ProbeDescriptor.problemLength) ?? "")\(reason)"
+                )
             }
             return .bool(isReady)
         },

@@ -31,7 +31,10 @@ extension ProbeDescriptor {
                     facts["stdout"] == nil ? facts["problem"] : .string("the plug-in did not report 'healthy'")
                 return nil
             }
-            facts["problem"] = isHealthy ? facts["problem"] : facts["message"]
+            facts["problem"] =
+                isHealthy
+                ? facts["problem"]
+                : facts["message"].map { .string(String($0.text.prefix(ProbeDescriptor.problemLength))) }
             return .bool(isHealthy)
         },
         samples: ProbeSamples(
@@ -55,7 +58,10 @@ extension ProbeDescriptor {
             guard case .string(let state) = facts["state"] else {
                 return nil
             }
-            facts["problem"] = state == "critical" ? facts["message"] : facts["problem"]
+            facts["problem"] =
+                state == "critical"
+                ? facts["message"].map { .string(String($0.text.prefix(ProbeDescriptor.problemLength))) }
+                : facts["problem"]
             return .bool(state != "critical")
         },
         samples: ProbeSamples(

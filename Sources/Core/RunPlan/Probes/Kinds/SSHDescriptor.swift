@@ -10,8 +10,8 @@ extension ProbeDescriptor {
         fields: [
             .answered,
             ProbeField("exit_status", .int, "The command's exit status."),
-            ProbeField("stdout", .string, "The first 64 KiB of the standard output."),
-            ProbeField("stderr", .string, "The first 64 KiB of the standard error."),
+            ProbeField("stdout", .string, "The standard output; unknown if it is longer than 'max_output'."),
+            ProbeField("stderr", .string, "The standard error; unknown if it is longer than 'max_output'."),
             .latency, .problem,
         ],
         health: ProbeHealthRule("the command exits with status 0") { facts in

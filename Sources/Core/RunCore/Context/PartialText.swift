@@ -1,0 +1,66 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// A record with text fields that may be incomplete, and that expressions then see as unknown.
+protocol PartialTextSource: CELFieldSource {
+    /// Returns the part of a text that was kept, whether or not it is complete.
+    func keptText(of field: String) -> String?
+}
+
+/// Lets messages, and only them, show the kept part of an incomplete text.
+final class PartialText: CELFieldSource {
+    static let fields = ["stdout", "stderr", "body"]
+
+    private let record: CELRecord
+
+    private init(_ record: CELRecord) {
+        self.record = record
+    }
+
+    /// A cheap test that rules out most expressions.
+    static func mayBeRead(by expression: CELExpression) -> Bool {
+        self.fields.contains { expression.text.contains($0) }
+    }
+
+    /// Returns the value with the kept part in the place of each incomplete text.
+    static func revealed(_ value: CELValue) -> CELValue {
+        switch value {
+        case .list(let elements): .list(elements.map(self.revealed))
+        case .record(let record) where record.identity == nil:
+            .record(CELRecord(record.typeName, source: PartialText(record)))
+        default: value
+        }
+    }
+
+    var names: [String] {
+        self.record.source?.names ?? self.record.fields.map(\.name)
+    }
+
+    func value(of field: String) -> CELValue? {
+        if Self.fields.contains(field), let text = (self.record.source as? any PartialTextSource)?.keptText(of: field) {
+            return .string(text)
+        }
+        return self.record[field].map(Self.revealed)
+    }
+}
+
+extension CommandReport {
+    /// Returns the reason that a stream, which `subject` names, is not the command's whole output.
+    func incompleteness(ofErrors isError: Bool, _ subject: @autoclosure () -> String) -> String? {
+        let (text, other) =
+            isError ? (self.standardError, self.standardOutput) : (self.standardOutput, self.standardError)
+        // One flag covers both streams. A response has no marker, because its end is dropped.
+        if self.isOutputCut, text.utf8.contains(Self.gap.utf8) || !text.isEmpty && !other.utf8.contains(Self.gap.utf8) {
+            return "\(subject()) was cut at the output limit; \(OutputLimit.remedy)"
+        }
+        switch self.ending {
+        case .exited, .notSent: return nil
+        case .signalled, .timedOut, .stopped, .inDoubt:
+            return "\(subject()) is incomplete, because it was not seen to end"
+        }
+    }
+}

@@ -1,0 +1,108 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// Renders templates for messages and for commands.
+extension RunContext {
+    /// Renders a template for a message.
+    ///
+    /// Unknown values are described in place, because a message must always be sent.
+    func text(of template: Template, with extra: NamedValues = [:]) -> String {
+        var text = ""
+        text.reserveCapacity(template.text.utf8.count)
+        for part in template.cel.parts {
+            switch part {
+            case .literal(let literal): text += literal
+            case .expression(let interpolation):
+                let value = self.evaluate(interpolation.expression, with: extra)
+                text +=
+                    self.partialText(of: interpolation.expression, insteadOf: value, with: extra)
+                    ?? value.uncertainty.map { "(unknown: \($0))" } ?? value.text
+            }
+        }
+        return text
+    }
+
+    /// Returns the marked text of a value that is unknown only because it reads incomplete output.
+    private func partialText(
+        of expression: CELExpression,
+        insteadOf value: CELValue,
+        with extra: NamedValues
+    ) -> String? {
+        guard value.innerUncertainty != nil, PartialText.mayBeRead(by: expression) else {
+            return nil
+        }
+        let variables = self.variables(of: expression, with: extra).mapValues(PartialText.revealed)
+        let partial = self.evaluate(expression, among: variables)
+        return partial.uncertainty == nil && partial.text != value.text ? "\(partial.text) (incomplete output)" : nil
+    }
+
+    /// Renders a template for a command, a request or a probe.
+    ///
+    /// Returns `nil` if any value is unknown, because a guessed command must not run.
+    func exactText(of template: Template, with extra: NamedValues = [:], as role: TextRole = .plain) -> String? {
+        try? self.render(template, extra, as: role)
+    }
+
+    /// Returns the reason that ``exactText(of:with:as:)`` is `nil`.
+    func problem(with template: Template, _ extra: NamedValues, as role: TextRole) -> String? {
+        do {
+            _ = try self.render(template, extra, as: role)
+            return nil
+        } catch {
+            return error.reason
+        }
+    }
+
+    /// Returns the reason that a value cannot be sent, which includes an unknown element of a list.
+    func uncertainty(of value: CELValue) -> CELUnknown? {
+        self.binding.followsFirstRules ? value.uncertainty : value.innerUncertainty
+    }
+
+    private func render(_ template: Template, _ extra: NamedValues, as role: TextRole) throws(RenderingError) -> String
+    {
+        let role = self.binding.followsFirstRules && role != .address ? .plain : role
+        return try template.render(as: role, isConfigured: self.isConfigured) { expression in
+            let value = self.evaluate(expression, with: extra)
+            return self.uncertainty(of: value).map { .unknown($0) } ?? value
+        }
+    }
+
+    /// Whether a value comes only from the runbook's text and the configuration, directly or through `set`.
+    func isConfigured(_ expression: CELExpression) -> Bool {
+        expression.readsOnly { name in
+            var assigned: [CELExpression] = []
+            for case .set(let values) in self.plan.regions.flatMap(\.states).map(\.action) {
+                assigned += values.filter { $0.name == name }.map(\.value.cel)
+            }
+            return !assigned.isEmpty && assigned.allSatisfy { $0.readsOnly { _ in false } }
+        }
+    }
+}
+
+extension CELExpression {
+    /// Whether its possible values are made of literals, of the configuration and of the variables that qualify.
+    fileprivate func readsOnly(configurationOr qualifies: (String) -> Bool) -> Bool {
+        if case .conditional(_, let yes, let no) = self.root.kind {
+            return [yes, no].allSatisfy { self.part($0).readsOnly(configurationOr: qualifies) }
+        }
+        return self.freeNames.allSatisfy {
+            ["settings", "cluster", "clusters", "target"].contains($0) || qualifies($0)
+        }
+    }
+}
+
+extension CELValue {
+    /// The reason that the value, or an element of it, is uncertain.
+    var innerUncertainty: CELUnknown? {
+        switch self {
+        case .list(let elements): elements.compactMap(\.innerUncertainty).first
+        case .map(let map): map.entries.compactMap(\.value.innerUncertainty).first
+        case .optional(let value): value?.innerUncertainty
+        default: self.uncertainty
+        }
+    }
+}

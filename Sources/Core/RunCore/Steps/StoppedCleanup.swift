@@ -1,0 +1,58 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Describes a `finally` list that a failed step has ended early.
+struct StoppedCleanup {
+    /// The failure and the steps that were skipped.
+    let reason: String
+    /// The channels that the runbook notifies of failures.
+    let channels: [String]
+
+    /// Returns `nil` if neither the failed step nor a skipped one has a command or a request.
+    init?(at key: StepKey, because why: String, of regions: RunbookRegions, in plan: Plan) {
+        let states = regions.finally.map { plan[$0].states } ?? []
+        guard let failed = states.firstIndex(where: { $0.step == key.stepName }) else {
+            return nil
+        }
+        let skipped = Self.successors(of: failed, in: states).map { states[$0] }
+        let hasAction = ([states[failed]] + skipped).contains { plan.holds(in: $0) { $0.action.acting != nil } }
+        guard hasAction else {
+            return nil
+        }
+        let names = skipped.filter { !["set", "choose", "finish"].contains($0.action.verb) }.map(\.step.text)
+        self.reason =
+            "the cleanup step '\(key.stepName)' did not succeed: \(why)"
+            + (names.isEmpty ? "" : "; skipped cleanup: \(names.joined(separator: ", "))")
+        let ofFailure = Self.channels(
+            of: [regions.onFailure, plan.onFailure].flatMap { $0.map { plan[$0].states } ?? [] }
+        )
+        self.channels = ofFailure.isEmpty ? Self.channels(of: plan.regions.flatMap(\.states)) : ofFailure
+    }
+
+    /// Returns the steps that can follow if this one and all later ones succeed, in the order of the list.
+    private static func successors(of first: Int, in states: [PlanState]) -> [Int] {
+        var found: Set<Int> = [first]
+        var pending = [first]
+        while let index = pending.popLast() {
+            var next: [Int] = []
+            switch (states[index].action, states[index].routes.succeeded) {
+            case (.choose, _), (.finish, _): next = states[index].destinations
+            case (_, .state(let following)): next = [following]
+            case (_, .end), (_, .fail): break
+            }
+            pending += next.filter { found.insert($0).inserted }
+        }
+        return found.subtracting([first]).sorted()
+    }
+
+    private static func channels(of states: [PlanState]) -> [String] {
+        var channels: Set<String> = []
+        for case .notify(let action) in states.map(\.action) {
+            channels.formUnion(action.channels)
+        }
+        return channels.sorted()
+    }
+}

@@ -1,0 +1,12 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// The use of a rendered template, which decides how values are inserted into it.
+package enum TextRole: Hashable, Sendable {
+    case plain
+    /// `HOST` or `HOST:PORT`, in which an IPv6 address needs brackets before a port.
+    case address
+    case url
+    /// The path and the query of a URL.
+    case path
+}
