@@ -15,22 +15,13 @@ import Testing
         case backup
     }
 
-    /// Returns the variables that set the clock back to just after the recording, because tokens and notices expire.
-    private static func clock(of fixture: ReleasedStore) throws -> [String: String] {
-        let recorded = try #require(Int(fixture.reportedText("time").trimmingCharacters(in: .newlines)))
-        let libraries = try FileManager.default.contentsOfDirectory(atPath: "/usr/lib").map {
-            "/usr/lib/\($0)/faketime/libfaketimeMT.so.1"
-        }
-        let offset = recorded + 120 - Int(Date().timeIntervalSince1970)
-        return [
-            "LD_PRELOAD": try #require(libraries.first { FileManager.default.fileExists(atPath: $0) }),
-            "FAKETIME": offset < 0 ? "\(offset)" : "+\(offset)", "DONT_FAKE_MONOTONIC": "1",
-        ]
-    }
-
     @Test(arguments: Origin.allCases)
     func `the daemon continues where the release stopped`(origin: Origin) async throws {
-        let fixture = try await ReleasedStore(origin == .postgres ? "postgres_daemon" : "sqlite_daemon", of: .second)
+        let fixture = try await ReleasedStore(
+            origin == .postgres ? "postgres_daemon" : "sqlite_daemon",
+            of: .second,
+            setsClockBack: true
+        )
         let reported = "\(fixture.directory)/reported"
         let notices = Mutex<[String]>([])
         let hook = try ScriptedServer { connection, _ in
@@ -39,8 +30,7 @@ import Testing
             connection.answer("200 OK", headers: ["Connection: close"])
         }
         defer { hook.stop() }
-        var environment = try Self.clock(of: fixture)
-        environment["FIXTURE_HOOK"] = "127.0.0.1:\(hook.port)"
+        var environment = ["FIXTURE_HOOK": "127.0.0.1:\(hook.port)"]
         var options: [String] = []
         @discardableResult
         func selfheal(_ words: String...) async throws -> String {

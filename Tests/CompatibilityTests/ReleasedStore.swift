@@ -44,12 +44,30 @@ final class ReleasedStore: Sendable {
     /// A loopback address of its own, so that tests can run in parallel.
     let listen = "127.0.\(Int.random(in: 1...250)).251:\(Int.random(in: 20_000..<30_000))"
 
-    init(_ name: String, of release: Release = .first) async throws {
+    /// The variables that give the commands another clock.
+    private let clock: [String: String]
+
+    /// Copies a store; `setsClockBack` makes it two minutes old, for tests of alerts, tokens and notices, which expire.
+    init(_ name: String, of release: Release = .first, setsClockBack: Bool = false) async throws {
         self.fixtures = release.fixtures
         try FileManager.default.createDirectory(atPath: self.directory, withIntermediateDirectories: false)
         let words = ["-xzf", "\(self.fixtures)/stores/\(name).tar.gz", "-C", self.directory, "--no-same-owner"]
         let tar = try await Running(["tar"] + words, program: "/usr/bin/env").end()
         try #require(tar.status == 0, "\(tar)")
+        self.clock = setsClockBack ? try Self.clock(after: "\(self.directory)/reported/runs.json") : [:]
+    }
+
+    private static func clock(after file: String) throws -> [String: String] {
+        let recorded = try #require(FileManager.default.attributesOfItem(atPath: file)[.modificationDate] as? Date)
+        let libraries = try FileManager.default.contentsOfDirectory(atPath: "/usr/lib").map {
+            "/usr/lib/\($0)/faketime/libfaketimeMT.so.1"
+        }
+        let offset = Int(recorded.timeIntervalSinceNow) + 120
+        return [
+            "LD_PRELOAD": try #require(libraries.first { FileManager.default.fileExists(atPath: $0) }),
+            "FAKETIME": offset < 0 ? "\(offset)" : "+\(offset)", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+            "FAKETIME_DISABLE_SHM": "1", "NO_FAKE_STAT": "1",
+        ]
     }
 
     deinit {
@@ -76,14 +94,16 @@ final class ReleasedStore: Sendable {
     }
 
     func start(_ words: [String], environment: [String: String] = [:]) throws -> Running {
+        // The first process that loads libfaketime may get a new variable, after which Swift cannot find its arguments.
         try Running(
-            words,
+            ["-c", #"exec "$@""#, "sh", Selfheal.path] + words,
+            program: "/bin/sh",
             environment: [
                 "SELFHEAL_CONFIG": "\(self.fixtures)/selfheal.yaml", "FIXTURE_DIRECTORY": self.directory,
                 "FIXTURE_LEDGER": "\(self.directory)/ledger", "FIXTURE_LISTEN": self.listen,
                 "FIXTURE_TOKEN": "fixture-token-0123456789", "FIXTURE_USER": ProcessInfo.processInfo.userName,
                 "FIXTURE_HOOK": "127.0.0.1:1",
-            ].merging(environment) { $1 }
+            ].merging(environment) { $1 }.merging(self.clock) { $1 }
         )
     }
 

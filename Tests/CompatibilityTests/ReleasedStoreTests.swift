@@ -108,7 +108,7 @@ import Testing
     @Test(arguments: ReleasedStore.Release.allCases)
     func `a waiting alert starts its run once the stored lock is released`(release: ReleasedStore.Release) async throws
     {
-        let store = try await ReleasedStore("alerts_and_locks", of: release)
+        let store = try await ReleasedStore("alerts_and_locks", of: release, setsClockBack: true)
         let holder = try store.run
         let (lock, alerts) = try await store.withStore {
             (try await $0.setting("lock/cluster"), try await $0.waitingAlerts().count)

@@ -63,7 +63,7 @@ import Testing
         ("run: { targets: web, command: [cat, DIR/list], effect: reads }", "results[0].stdout"),
         ("run: { targets: web, command: [cat, DIR/list], effect: reads, repeat: never }", "results[0].stdout"),
         ("run: { local: true, script: 'cat DIR/list >&2', effect: reads }", "results[0].stderr"),
-        ("probe: { targets: web, ssh: [cat, DIR/list] }", "results[0].stdout"),
+        ("probe: { targets: web, ssh: { command: [cat, DIR/list] } }", "results[0].stdout"),
         ("probe: { http: { url: 'URL' } }", "results[0].body"),
         ("request: { url: 'URL' }", "result.body"),
     ])

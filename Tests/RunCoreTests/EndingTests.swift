@@ -54,8 +54,9 @@ import Testing
         try run.start()
         #expect(try run.execute(.exited(status: 1)) == ["act no"])
         #expect(try run.execute(.exited(status: 2)) == ["act no"])
-        // The reported reason is the first failure, even if the cleanup fails too.
-        #expect(try run.execute(.exited(status: 3)) == ["finish failed: zk1: exit status 1"])
+        // The reported reason begins with the first failure.
+        let cleanup = "the cleanup step 'last' did not succeed: the engine's machine: exit status 3"
+        #expect(try run.execute(.exited(status: 3)) == ["finish escalated: zk1: exit status 1; \(cleanup)"])
     }
 
     @Test func `a finish in on_failure sets the run's outcome`() throws {

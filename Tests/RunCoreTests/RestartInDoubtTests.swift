@@ -75,10 +75,10 @@ import Testing
     func `a check for a changed value confirms it`(expect: String, confirms: Bool) throws {
         let steps = """
               - id: before
-                probe: { targets: "[ensemble[0]]", ssh: [cat, boot_id] }
+                probe: { targets: "[ensemble[0]]", ssh: { command: [cat, boot_id] } }
               - id: a
                 run: { targets: "[ensemble[0]]", command: [x], effect: restarts }
-                verify: { ssh: [cat, boot_id], expect: "\(expect)" }
+                verify: { ssh: { command: [cat, boot_id] }, expect: "\(expect)" }
             """
         var run = try Transcript(runbook(steps))
         try run.start()

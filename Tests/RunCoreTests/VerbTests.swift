@@ -188,7 +188,9 @@ import Testing
             )
         )
         try run.start()
-        #expect(try run.probed([:]) == ["finish failed: a value in the probe could not be determined"])
+        try run.probed([:])
+        #expect(run.finish?.outcome == .failed)
+        #expect(run.finish?.reason.hasPrefix("a value in the probe could not be determined: zk1: 'latency'") == true)
     }
 
     @Test func `an undelivered notice neither blocks the run nor hides its reason`() throws {
