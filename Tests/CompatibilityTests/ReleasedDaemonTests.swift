@@ -69,7 +69,7 @@ import Testing
             environment: environment
         )
         defer { daemon.signal(SIGKILL) }
-        try await daemon.writes("selfheal approve \(run)")
+        try await daemon.writes("run_resumed")
         _ = try await fixture.start(["unfreeze"] + options, environment: environment).end()
         environment["SELFHEAL_TOKEN"] = try fixture.reportedText("token").trimmingCharacters(in: .newlines)
         let vote = try await fixture.start(
