@@ -22,7 +22,7 @@ import Testing
 
     @Test(arguments: [
         ("builtin:multi_dc_failover", "etcd", true), ("copy.yaml", "consul", true), ("edited.yaml", "etcd", false),
-        ("builtin:multi_dc_failover", "zookeeper", false),
+        ("builtin:multi_dc_failover", "zookeeper", false), ("released.yaml", "etcd", true),
     ])
     func `two clusters and a coordinator select the built-in actions`(
         path: String,
@@ -40,7 +40,11 @@ import Testing
             return
                 "\(name): { \(broker), nodes: [{ name: \(name)2, host: \(name).example.com, roles: [mirror, witness] }] }"
         }
+        let archive = "\(Selfheal.repository)/Tests/CompatibilityTests/Fixtures/0e9e6711/builtin-runbooks.tar.gz"
+        let words = ["tar", "-xzOf", archive, "runbooks/multi_dc_failover.yaml"]
+        let released = try await Running(words, program: "/usr/bin/env").end().output
         let project = try Project([
+            "released.yaml": String(released.dropLast()),
             "copy.yaml": String(shipped.dropLast()),
             "edited.yaml": shipped.replacing("timeout: 15m", with: "timeout: 10m"),
             "selfheal.yaml": """
@@ -57,5 +61,9 @@ import Testing
         #expect(plan.status == 0 && plan.output.contains("multi_dc_failover"), "\(plan.complaint)")
         #expect(plan.output.contains("lock_for_fence") == isBuiltIn)
         #expect(plan.output.contains("/opt/failover/hold-automation") != isBuiltIn)
+        let verified = try await project.run("verify", path, "--max-states=1")
+        let steps =
+            isBuiltIn ? "cluster_failover, which this configuration runs" : "multi_dc_failover that run the site's"
+        #expect(verified.output.hasPrefix("Verifying the steps of \(steps)"), "\(verified)")
     }
 }

@@ -40,7 +40,7 @@ import Testing
         #expect(cut.number("groups") == 1, "\(cut)")
     }
 
-    @Test func `a dead mirror and a lost source have an unknown lag, and bound the loss`() async throws {
+    @Test func `a dead mirror and a lost source have an unknown lag, and an estimate of the loss`() async throws {
         let pair = try MirroredPair()
         let never = try await pair.probe()
         #expect(never.text("state") == "absent" && never.number("heartbeat_age_seconds") == nil, "\(never)")
@@ -65,6 +65,15 @@ import Testing
         #expect(cut.number("consumer_lag_seconds") ?? 0 >= 7_201, "\(cut)")
         let orders = try await pair.probe("topics=orders")
         #expect(orders.number("topics") == 1 && orders.number("worst_case_seconds") ?? .max < 7_500, "\(orders)")
+    }
+
+    @Test func `a topic that is no longer copied is not reported as no records at risk`() async throws {
+        let pair = try MirroredPair()
+        try pair.east.write(50, at: LabClient.now - 600_000)
+        try pair.mirror.copy()
+        try pair.east.write(50, at: LabClient.now - 1_000)
+        let reply = try await pair.probe("stale_after=1h")
+        #expect(reply.text("state") == "current" && reply.number("records_at_risk") == nil, "\(reply)")
     }
 
     @Test func `wrong names, clocks and records leave the fields unknown`() async throws {

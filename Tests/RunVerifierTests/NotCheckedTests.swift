@@ -99,7 +99,8 @@ import Testing
     func `a branch that a given parameter rules out is excused and named`(steps: [String]) throws {
         let (report, text) = try Self.verify(steps, given: ["force": .bool(false)])
         #expect(report.isProved, "\(text)")
-        #expect(text.contains("· \(Self.approved), except for 'promote'"), "\(text)")
+        #expect(text.contains("· every step can be reached, except for 'promote'"), "\(text)")
+        #expect(text.contains("- \(Self.approved): does not apply"), "\(text)")
         #expect(try Self.verify(steps, given: ["force": .bool(true)]).report.violated == [Self.approved])
     }
 

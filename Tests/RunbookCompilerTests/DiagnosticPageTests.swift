@@ -45,6 +45,7 @@ import Testing
         466: "targets: ❶brokers❶, command",
         467: "set: { ❶seen❶: seen",
         468: "❶if_timed_out❶",
+        469: "tasks.❶all❶",
     ]
 
     static let codes: [Diagnostic.Code] = {

@@ -62,6 +62,25 @@ import Testing
         #expect(freezes.contains("&#60;b&#62;release") && !freezes.contains("<b>"))
     }
 
+    @Test(arguments: [
+        ("GATE, { id: again, ASK }, CHANGE", true),
+        ("{ id: each, for_each: { as: n, in: '[1]' }, steps: [GATE] }, CHANGE", true),
+        ("{ id: each, for_each: { as: n, in: '[1, 2]' }, steps: [CHANGE, GATE] }", true), ("CHANGE, GATE", false),
+    ])
+    func `the approval page says that no change follows only if none can`(steps: String, changes: Bool) async throws {
+        let steps = steps.replacing("GATE", with: "{ id: ask, ASK }")
+            .replacing("ASK", with: "approve: { message: Go?, from: [role:sre], timeout: 30m, on_timeout: refused }")
+            .replacing("CHANGE", with: "{ id: sweep, run: { local: true, command: ['true'], effect: changes } }")
+        let site = try Site(files: ["clean.yaml": "runbook: clean\nsteps: [\(steps)]"])
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (run, lin) = (try await site.runAtGate().run, try await site.signIn("lin"))
+        let html = try await site.page("/runs/\(run)/approval", as: lin) { !$0.contains("has not finished") }.html
+        #expect(html.contains("No step that changes anything follows") != changes)
+        #expect(html.contains("after a further approval: sweep.") == changes)
+        #expect(html.contains("not applicable") && html.contains("no node of the model votes in a quorum"))
+    }
+
     @Test func `a link signs in once, only by POST, and a notification links to the approval page`() async throws {
         let runbook = """
             runbook: clean

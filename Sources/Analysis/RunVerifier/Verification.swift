@@ -21,7 +21,7 @@ package struct Verification: Sendable {
     /// The binding with the runbook's own deadlines.
     let actual: RunBinding
     let rules: ClusterModel
-    private let clusterStates: [AbstractCluster]
+    let clusterStates: [AbstractCluster]
     private let deadlinePolicy: DeadlinePolicy
 
     /// The maximum number of initial states.
@@ -192,7 +192,7 @@ package struct Verification: Sendable {
     }
 
     /// The nodes of a selection, or else the node of that name.
-    private static func nodes(named name: String, _ binding: RunBinding, _ rules: ClusterModel) -> [Int] {
+    static func nodes(named name: String, _ binding: RunBinding, _ rules: ClusterModel) -> [Int] {
         var runState = RunSearchState(binding)
         try? runState.handle(.started, PropertyRules(binding.plan))
         let names =

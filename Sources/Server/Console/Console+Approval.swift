@@ -58,6 +58,7 @@ extension Console {
             "deadline": Fields.time(gate.deadline), "worst": Fields.duration(gate.worstMilliseconds),
             "inputs": gate.inputs.map { Fields($0, in: form) }, "steps": gate.steps.map { Fields($0) },
             "irreversible": gate.steps.filter(\.irreversible).map(\.step).joined(separator: ", "),
+            "laterSteps": gate.laterSteps.flatMap { $0.isEmpty ? nil : $0.joined(separator: ", ") },
             "obstacle": gate.obstacle,
         ]
     }

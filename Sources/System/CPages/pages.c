@@ -201,6 +201,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0466.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0467.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0468.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0469.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0500.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0501.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0502.md" suffix(, 0,)

@@ -10,6 +10,8 @@ import RunVocabulary
 package enum SyntheticInventory {
     private static let sizes = Dictionary(uniqueKeysWithValues: RoleTraits.builtIn.map { ($0.name, 3) })
     private static let quorumSize = 3
+    /// The most nodes that a selection gets for the sake of a property, because each multiplies the states.
+    private static let growthLimit = 5
     private static let shortNames = [
         RoleTraits.zookeeper.name: "zk", RoleTraits.kafkaBroker.name: "kafka",
         RoleTraits.kraftController.name: "controller",
@@ -17,7 +19,8 @@ package enum SyntheticInventory {
 
     /// Builds a synthetic inventory.
     ///
-    /// A selection's size comes from `counts`, then from `expect_targets`, then from the role's default.
+    /// A selection's size comes from `counts`, then from `expect_targets`, then from the role's default. Unless
+    /// `counts` gives it, it grows until the properties that count nodes can be violated.
     package static func make(
         for plan: Plan,
         parameters: [String: Fact],
@@ -48,7 +51,7 @@ package enum SyntheticInventory {
                 continue
             }
             let usual = self.sizes[role] ?? (plan.assumptions?.quorums?.contains(role) ?? false ? self.quorumSize : 1)
-            let wanted = counts[selection.name] ?? self.expected(selection.name, in: plan) ?? usual
+            let wanted = counts[selection.name] ?? self.size(of: selection.name, in: plan, usual: usual)
             let prefix = self.shortNames[role] ?? role
             for _ in known.count..<max(wanted, known.count) {
                 let number = nodes.count { $0.roles == [role] } + 1
@@ -233,14 +236,31 @@ package enum SyntheticInventory {
         return node
     }
 
-    /// The fewest nodes that every step on the selection accepts.
-    private static func expected(_ selection: String, in plan: Plan) -> Int? {
-        plan.states.compactMap { _, state -> Int? in
-            guard let targets = state.action.targets, targets.nodes.text == selection else {
-                return nil
+    /// The size of a selection that every step on it accepts.
+    private static func size(of selection: String, in plan: Plan, usual: Int) -> Int {
+        let ranges = plan.states.compactMap { _, state -> ClosedRange<Int>? in
+            state.action.targets.flatMap { $0.nodes.text == selection ? $0.expected : nil }
+        }
+        let allowed = ranges.map(\.upperBound).reduce(self.growthLimit, min)
+        let limits = plan.properties.compactMap { property -> Int? in
+            switch property {
+            case .atMost(let most, selection): most
+            case .neverTogether(let steps) where Set(steps).count == 1:
+                self.acts(steps[0], on: selection, in: plan) ? 1 : nil
+            default: nil
             }
-            return targets.expected?.lowerBound
-        }.max()
+        }
+        let exceeding = limits.filter { $0 < allowed }.map { $0 + 1 }
+        return exceeding.reduce(ranges.map(\.lowerBound).max() ?? usual, max)
+    }
+
+    /// Whether the step's targets come from the selection, directly or through a loop.
+    private static func acts(_ step: StepName, on selection: String, in plan: Plan) -> Bool {
+        plan.states.contains { _, state in
+            let list: Expression? =
+                if case .forEach(let loop) = state.action { loop.elements } else { state.action.targets?.nodes }
+            return list?.cel.freeNames.contains(selection) == true && plan.holds(in: state) { $0.step == step }
+        }
     }
 
     /// The values are those of `parameters.NAME` and `settings.NAME`.

@@ -10,6 +10,28 @@ import RunVocabulary
 /// The model does not vary everything that a condition can read, such as a command's duration. A branch that was never
 /// taken reveals such a gap, whatever its cause.
 struct Decisions: Sendable {
+    /// An action that some path decided.
+    struct SentAction: Hashable, Sendable {
+        let step: StepName
+        /// The step and those that contain it.
+        let enclosingSteps: [StepName]
+        /// The index of its target, or `nil` if it has none.
+        let node: Int?
+        /// Its effect on the target's own service.
+        let effect: EffectClass
+        let shortensRetention: Bool
+
+        /// Whether the model takes its target down.
+        var stopsNode: Bool {
+            self.node != nil && [.stops, .restarts, .wipes].contains(self.effect)
+        }
+    }
+
+    var sent: Set<SentAction> = []
+    /// The steps with a mutating action that ended in doubt, and their enclosing steps.
+    var leftInDoubt: Set<StepName> = []
+    /// Whether one of those actions is unsafe to repeat.
+    var hasUnsafeDoubt = false
     /// The steps at which a run waited for an operator to resolve a command in doubt.
     var doubted: Set<StepName> = []
     /// The services that were started or stopped without any effect on their nodes.
@@ -45,6 +67,9 @@ struct Decisions: Sendable {
     mutating func formUnion(_ other: Decisions) {
         self.otherServices.formUnion(other.otherServices)
         self.doubted.formUnion(other.doubted)
+        self.sent.formUnion(other.sent)
+        self.leftInDoubt.formUnion(other.leftInDoubt)
+        self.hasUnsafeDoubt = self.hasUnsafeDoubt || other.hasUnsafeDoubt
         self.outcomes.merge(other.outcomes) { $0.union($1) }
         self.problems.merge(other.problems) { first, _ in first }
         self.undone.formUnion(other.undone)

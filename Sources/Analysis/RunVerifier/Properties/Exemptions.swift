@@ -14,7 +14,7 @@ struct Exemptions {
     private let defaults: [String]
     private let possible: Set<StaticPaths.Part>
     private let possibleWithGiven: Set<StaticPaths.Part>
-    private let possibleWithDefaults: Set<StaticPaths.Part>
+    let pathsWithDefaults: StaticPaths
 
     init(_ plan: Plan, _ verification: Verification) {
         let chosen = plan.parameters.filter { verification.binding.parameters[$0.name] != $0.defaultValue }
@@ -28,7 +28,7 @@ struct Exemptions {
         self.defaults = all.subtracting(given).sorted()
         self.possible = StaticPaths(plan, verification, knowing: nil).parts
         self.possibleWithGiven = StaticPaths(plan, verification, knowing: given).parts
-        self.possibleWithDefaults = StaticPaths(plan, verification, knowing: all).parts
+        self.pathsWithDefaults = StaticPaths(plan, verification, knowing: all)
     }
 
     /// Whether the user chose a value or a cluster, so that another choice may reach other steps.
@@ -42,7 +42,7 @@ struct Exemptions {
     }
 
     func isRuledOutByDefaults(_ part: StaticPaths.Part) -> Bool {
-        self.possibleWithGiven.contains(part) && !self.possibleWithDefaults.contains(part)
+        self.possibleWithGiven.contains(part) && !self.pathsWithDefaults.parts.contains(part)
     }
 
     /// Says which defaults rule the part out and how to override them; `nil` if they do not rule it out.

@@ -24,6 +24,9 @@ struct StaticPaths {
     private static let unknown = CELValue.unknown(CELUnknown("known only during a run"))
 
     private(set) var parts: Set<Part> = []
+    /// The indices of the `never` properties whose condition can be false at their step.
+    private(set) var openConditions: Set<Int> = []
+    private(set) var openConditionsWithMoreNodes: Set<Int> = []
     private let plan: Plan
     private let binding: RunBinding
     private let assumptions: Assumptions
@@ -89,6 +92,7 @@ struct StaticPaths {
             return Self.indices(skipping + failing)
         }
         self.parts.insert(.work(id))
+        self.noteConditions(at: state, scope)
         self.walk(inside: state, &scope)
         switch state.action {
         case .choose(let action):
@@ -97,6 +101,21 @@ struct StaticPaths {
             return next + Self.indices(skipping + failing)
         case .finish: return Self.indices(skipping + failing)
         default: return Self.indices(failing + [state.routes.succeeded, state.routes.inDoubt ?? .fail])
+        }
+    }
+
+    private mutating func noteConditions(at state: PlanState, _ scope: Scope) {
+        for (index, property) in self.plan.properties.enumerated() {
+            switch property {
+            case .neverStep(state.step, let condition), .neverInTruth(state.step, let condition):
+                guard Self.value(of: condition.cel, scope) != .bool(true) else { break }
+                if self.extraNames.isEmpty {
+                    self.openConditions.insert(index)
+                } else {
+                    self.openConditionsWithMoreNodes.insert(index)
+                }
+            default: break
+            }
         }
     }
 

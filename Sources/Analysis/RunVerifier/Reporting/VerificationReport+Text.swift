@@ -25,6 +25,7 @@ extension VerificationReport {
             case .notChecked(let reason): lines.append("? \(item.text): not checked: \(reason)")
             case .narrowed(let reason): lines.append("· \(item.text), except for \(reason)")
             case .vacuous(let reason): lines.append("· \(item.text): holds only vacuously, because \(reason)")
+            case .notApplicable(let reason): lines.append("- \(item.text): does not apply: \(reason)")
             case .violated(let reason, let trace):
                 lines.append("✗ \(item.text)")
                 lines += trace.map { self.lines(of: $0) } ?? []
@@ -163,8 +164,12 @@ extension VerificationReport {
             return "\(plan.runbook): not proved: \(count) of \(self.items.count) properties were not checked"
         }
         let vacuous = self.items.count { if case .vacuous = $0.verdict { true } else { false } }
-        let rest = vacuous == 0 ? "" : "; \(vacuous) more hold only vacuously"
-        return "\(plan.runbook): \(self.items.count - vacuous) properties hold on every path within these bounds\(rest)"
+        let inapplicable = self.items.count { if case .notApplicable = $0.verdict { true } else { false } }
+        let rest =
+            (vacuous == 0 ? "" : "; \(vacuous) more hold only vacuously")
+            + (inapplicable == 0 ? "" : "; \(inapplicable) \(inapplicable == 1 ? "does" : "do") not apply")
+        let proved = self.items.count - vacuous - inapplicable
+        return "\(plan.runbook): \(proved) properties hold on every path within these bounds\(rest)"
     }
 
     package func json(of plan: Plan, took: Duration) -> JSON {
@@ -253,6 +258,9 @@ extension VerificationReport.Item {
             members.append(JSONMember("reason", .string(reason)))
         case .vacuous(let reason):
             members.append(JSONMember("verdict", .string("vacuous")))
+            members.append(JSONMember("reason", .string(reason)))
+        case .notApplicable(let reason):
+            members.append(JSONMember("verdict", .string("not_applicable")))
             members.append(JSONMember("reason", .string(reason)))
         case .violated(let reason, let trace):
             members.append(JSONMember("verdict", .string("violated")))

@@ -14,10 +14,12 @@ package struct VerificationReport: Sendable {
         case open
         /// The search did not exercise something that the property depends on.
         case notChecked(reason: String)
-        /// It holds except at steps that are excused.
+        /// It holds except at steps that are excused, or whose effect the model lacks.
         case narrowed(reason: String)
-        /// Everything that would test it is excused.
+        /// A declared property that nothing tests, because of the given values or nodes.
         case vacuous(reason: String)
+        /// A built-in property that the model could not have violated for this runbook.
+        case notApplicable(reason: String)
     }
 
     package struct Item: Sendable {
@@ -111,6 +113,7 @@ package struct VerificationReport: Sendable {
         let fixed = vacuity.fixedReadings(of: verification)
         self.untried += fixed
         let isNarrowed = !fixed.isEmpty || !self.exploration.decisions.cutShort.isEmpty
+        let applicability = Applicability(verification, vacuity, exemptions)
         for (index, item) in self.items.enumerated() {
             switch item.verdict {
             case .violated(let reason, _) where item.property == .everyStepCanBeReached && isNarrowed:
@@ -123,9 +126,12 @@ package struct VerificationReport: Sendable {
                 if case .notChecked = verdict {
                     self.items[index].verdict = verdict
                 } else {
-                    self.items[index].verdict = isNarrowed ? .notChecked(reason: "see 'untried' below") : verdict
+                    self.items[index].verdict =
+                        isNarrowed
+                        ? .notChecked(reason: "see 'untried' below")
+                        : verdict.limited(by: applicability.verdict(on: item.property))
                 }
-            case .violated, .open, .notChecked: break
+            case .violated, .open, .notChecked, .notApplicable: break
             }
         }
     }
@@ -158,7 +164,7 @@ package struct VerificationReport: Sendable {
         self.gaps.isEmpty
             && self.items.allSatisfy { item in
                 switch item.verdict {
-                case .holds, .narrowed, .vacuous: true
+                case .holds, .narrowed, .vacuous, .notApplicable: true
                 case .violated, .open, .notChecked: false
                 }
             }
@@ -242,6 +248,17 @@ package struct VerificationReport: Sendable {
             return .violated(reason: trace.violation, trace)
         }
         return exploration.isComplete ? .holds : .open
+    }
+}
+
+extension VerificationReport.Verdict {
+    /// Returns the weaker of this verdict and the one that the model can support.
+    fileprivate func limited(by supported: Self) -> Self {
+        switch (self, supported) {
+        case (.vacuous, _), (_, .holds): self
+        case (.narrowed(let first), .narrowed(let second)): .narrowed(reason: "\(first), and for \(second)")
+        default: supported
+        }
     }
 }
 

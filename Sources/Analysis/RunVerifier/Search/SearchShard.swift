@@ -79,7 +79,7 @@ struct SearchShard: Sendable {
     var choices: ContiguousArray<Choice> = []
     private var nexts: ContiguousArray<Next> = []
     private var seenSteps: Set<StepKey> = []
-    private var seenActs: Set<StepKey> = []
+    private var seenActs: [StepKey: Set<NodeName?>] = [:]
     private(set) var transitions = 0
     private(set) var violations: [Property: Explorer.Violation] = [:]
     private(set) var reached: Set<StepName> = []
@@ -384,6 +384,12 @@ struct SearchShard: Sendable {
     ) -> UInt32 {
         var runState = self.runStates[Int(state.runState)]
         let event = self.maker.event(for: move, at: runState, self.clusterStates[state.clusterState])
+        if case .ended(let ask, let report, _) = event, case .inDoubt = report.ending,
+            let act = runState.asks[ask].act, act.effectClass.isMutating
+        {
+            self.decisions.leftInDoubt.formUnion(self.setting.properties.places.steps(act.step))
+            self.decisions.hasUnsafeDoubt = self.decisions.hasUnsafeDoubt || act.repeating != .safe
+        }
         do {
             try runState.handle(event, self.setting.properties)
         } catch {
@@ -465,7 +471,16 @@ struct SearchShard: Sendable {
                 self.reached.insert(places.step(key))
             }
         }
-        for case .act(let act) in runState.asks where self.seenActs.insert(act.step).inserted {
+        for case .act(let act) in runState.asks where self.seenActs[act.step, default: []].insert(act.target).inserted {
+            self.decisions.sent.insert(
+                Decisions.SentAction(
+                    step: places.step(act.step),
+                    enclosingSteps: places.steps(act.step),
+                    node: act.target.flatMap(self.setting.rules.index),
+                    effect: act.effectOnNode(in: self.setting.binding.inventory),
+                    shortensRetention: act.shortensRetention
+                )
+            )
             self.acting.formUnion(places.steps(act.step) + [places.step(act.step)])
             if act.step.isUndo {
                 self.decisions.undone.insert(places.step(act.step))

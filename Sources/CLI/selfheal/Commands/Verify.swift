@@ -117,6 +117,7 @@ struct Verify: ParsableCommand {
     func run() throws {
         var written = try RunbookFile.loadOrExit(self.file, self.format)
         let configuration = try self.configuration()
+        let source = written.source
         if let configuration {
             written = RunbookFile.load(self.file).variant(for: configuration).plan ?? written
             written = try PreparedRun.settle(written, by: configuration)
@@ -145,6 +146,7 @@ struct Verify: ParsableCommand {
             Terminal.printMessage("\(error.message)\nhelp: \(error.help)")
             throw ExitCode.askedWrongly
         }
+        self.announce(plan, isReplaced: plan.source != source)
         let clock = ContinuousClock()
         let began = clock.now
         let exploration = Self.explore(verification, megabytes: self.memory)
@@ -156,6 +158,28 @@ struct Verify: ParsableCommand {
         try self.draw(report, plan)
         guard report.isProved else {
             throw ExitCode.negativeResult
+        }
+    }
+
+    /// Says which steps are checked, before a search that can take long.
+    private func announce(_ plan: Plan, isReplaced: Bool) {
+        let name = plan.runbook
+        guard let variant = SelfhealConfiguration.failoverVariants[name] else {
+            if self.format == .text {
+                Terminal.output("Verifying the steps of \(name) in \(self.file).")
+            }
+            return
+        }
+        let text =
+            isReplaced
+            ? "Verifying the steps of \(variant), which this configuration runs in place of \(name). "
+                + "Their search is too large to finish, so it can find violations but proves nothing."
+            : "Verifying the steps of \(name) that run the site's programs. A site with two clusters and a "
+                + "coordinator runs the steps of \(variant) instead, unless it has edited this file. "
+                + "This result does not cover those steps."
+        switch self.format {
+        case .text: Terminal.output(text)
+        case .json: Terminal.printMessage(text)
         }
     }
 

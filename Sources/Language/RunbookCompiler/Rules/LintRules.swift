@@ -92,7 +92,7 @@ struct LintRules {
         found += CommandRules.check(regions) + ArgumentListRules.check(regions) + order.check(regions)
         found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
         found += TimeRules.check(regions, self) + (self.asked.map { ProbeFieldRules.check(regions, $0) } ?? [])
-        found += self.aboutSingleSteps(in: self.undoRegions)
+        found += EmptyListRules.check(regions) + self.aboutSingleSteps(in: self.undoRegions)
         // A wipe without a backup needs no second warning that it wipes all copies.
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)

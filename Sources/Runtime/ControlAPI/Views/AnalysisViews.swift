@@ -106,7 +106,7 @@ package struct PropertyReport: Hashable, Sendable, Codable {
 /// The verdict on one property.
 package struct PropertyVerdict: Hashable, Sendable, Codable {
     package var property: String
-    /// `proved`, `partly_proved`, `vacuous`, `violated` or `not_checked`.
+    /// `proved`, `partly_proved`, `vacuous`, `not_applicable`, `violated` or `not_checked`.
     package var verdict: String
     package var reason: String?
 

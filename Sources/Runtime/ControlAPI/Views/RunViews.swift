@@ -268,6 +268,8 @@ package struct GateDetail: Hashable, Sendable, Codable {
     package var inputs: [ValueField]
     /// The steps that change something once the gate is approved.
     package var steps: [StepOutline]
+    /// The names of the other steps that can change something later, for example behind a further gate.
+    package var laterSteps: [String]?
     /// The longest time that the whole run can take, or `nil` if it has no limit.
     package var worstMilliseconds: Int64?
     /// The reason that the caller cannot approve.
@@ -284,6 +286,7 @@ package struct GateDetail: Hashable, Sendable, Codable {
         deadline: Int64,
         inputs: [ValueField],
         steps: [StepOutline],
+        laterSteps: [String]? = nil,
         worstMilliseconds: Int64? = nil,
         obstacle: String? = nil
     ) {
@@ -297,6 +300,7 @@ package struct GateDetail: Hashable, Sendable, Codable {
         self.deadline = deadline
         self.inputs = inputs
         self.steps = steps
+        self.laterSteps = laterSteps
         self.worstMilliseconds = worstMilliseconds
         self.obstacle = obstacle
     }
@@ -312,6 +316,7 @@ package struct GateDetail: Hashable, Sendable, Codable {
         case deadline = "deadline"
         case inputs = "inputs"
         case steps = "steps"
+        case laterSteps = "later_steps"
         case worstMilliseconds = "worst_ms"
         case obstacle = "obstacle"
     }

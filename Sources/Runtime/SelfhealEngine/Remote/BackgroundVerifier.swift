@@ -119,6 +119,7 @@ actor BackgroundVerifier {
             case .notChecked(let reason): ("not_checked", reason)
             case .narrowed(let reason): ("partly_proved", "except for \(reason)")
             case .vacuous(let reason): ("vacuous", reason)
+            case .notApplicable(let reason): ("not_applicable", reason)
             }
         return PropertyVerdict(property: item.text, verdict: verdict, reason: reason)
     }

@@ -146,6 +146,7 @@ struct RunView: Sendable {
             var open = open
             open.void(configuration.ineligibleApprovers(of: open, in: self.machine.binding, withdrawn: withdrawn))
             let (gate, agreed) = (open.gate, open.agreed.texts)
+            let steps = self.steps(after: gate, in: preview)
             return GateDetail(
                 step: gate.step.text,
                 title: gate.title,
@@ -156,7 +157,8 @@ struct RunView: Sendable {
                 approvedBy: open.grantedBy.map(\.text),
                 deadline: gate.deadline.milliseconds,
                 inputs: gate.inputs.map { ValueField($0, agreed: agreed[$0.name]) },
-                steps: self.steps(after: gate, in: preview),
+                steps: steps.map { StepOutline($0, in: self.machine.binding.plan) },
+                laterSteps: self.laterSteps(after: gate, besides: steps),
                 worstMilliseconds: preview.worstMilliseconds,
                 obstacle: self.obstacle(for: principal, at: open, in: clusters)
             )
@@ -164,7 +166,7 @@ struct RunView: Sendable {
     }
 
     /// Returns the steps that the approval covers, with those inside called runbooks and their undo steps.
-    private func steps(after gate: Gate, in preview: PlanPreview) -> [StepOutline] {
+    private func steps(after gate: Gate, in preview: PlanPreview) -> [PlanPreview.Step] {
         let plan = self.machine.binding.plan
         let affected = gate.affectedStates
         // The depth of the listed step whose nested steps are being passed.
@@ -176,7 +178,16 @@ struct RunView: Sendable {
             let isAffected = affected.contains { $0.region == step.region && plan[$0].step == step.state.step }
             outer = isAffected ? step.depth : nil
             return isAffected
-        }.map { StepOutline($0, in: plan) }
+        }
+    }
+
+    private func laterSteps(after gate: Gate, besides listed: [PlanPreview.Step]) -> [String] {
+        let plan = self.machine.binding.plan
+        var seen: Set<String> = []
+        return plan.changes(after: gate.step.stepName)
+            .filter { id in !listed.contains { $0.region == id.region && $0.state.step == plan[id].step } }
+            .map { plan[$0.region].role == .undo ? "the undo of \(plan[$0].step)" : plan[$0].step.text }
+            .filter { seen.insert($0).inserted }
     }
 
     private func obstacle(for principal: Principal, at open: ApprovalGate, in clusters: [String]) -> String? {

@@ -27,7 +27,11 @@ extension ProbeDescriptor {
                 "Whether heartbeats arrive from the source, and if not, whether MirrorMaker runs.",
                 words: ["current", "stalled", "stopped", "absent"]
             ),
-            ProbeField("lag_seconds", .int, "The replication lag. Unknown unless the state is current."),
+            ProbeField(
+                "lag_seconds",
+                .int,
+                "The lag of the heartbeats, and with source_broker also of the topics. Needs the state current."
+            ),
             ProbeField("lag_records", .int, "The records not yet copied. Needs source_broker and the state current."),
             ProbeField(
                 "last_heartbeat",
@@ -38,7 +42,7 @@ extension ProbeDescriptor {
             ProbeField("heartbeat_age_seconds", .int, "The age of that heartbeat. Later writes may be missing."),
             ProbeField("worst_case_seconds", .int, "The largest age of a mirrored partition's newest record."),
             ProbeField("records_per_second", .double, "The rate of mirrored records before the last heartbeat."),
-            ProbeField("records_at_risk", .int, "An estimate of the records written since the last heartbeat."),
+            ProbeField("records_at_risk", .int, "An estimate from that rate, not a limit. Unknown if the rate is 0."),
             ProbeField("topics", .int, "The number of mirrored topics."),
             ProbeField("groups", .int, "The number of consumer groups with checkpoints."),
             ProbeField("active_groups", .int, "The number of these groups that have members on this cluster."),
