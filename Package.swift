@@ -225,7 +225,7 @@ let package = Package(
             "Runtime/HealerOperator",
             ["KubernetesAPI", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SystemIO"]
         ),
-        module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary"]),
+        module("Runtime/AuditLog", ["Crypto", "RunStorage", "RunVocabulary", "SystemIO"]),
         module(
             "Runtime/SlackApprovals",
             ["ControlAPI", "CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "SystemIO", "WebSocketClient"]
@@ -253,7 +253,7 @@ let package = Package(
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
         module("Runtime/PostgresStorage", ["Outbox", "PostgresClient", "RunStorage", "RunVocabulary"]),
-        module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "Outbox", "RunStorage", "RunVocabulary"]),
+        module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "Outbox", "RunStorage", "RunVocabulary", "SystemIO"]),
         module(
             "Runtime/SelfhealEngine",
             [

@@ -48,12 +48,73 @@ import Testing
         #expect(left.reduce(0, +) <= encoded.count - (Self.secret.utf8.count - 4) / 3 * 4)
     }
 
+    /// A secret that is longer than a line of Base64, with every character that shells quote.
+    private static let awkward = #"Zq7'x "y$w`v\nu!t&s<é>?+/~r;q*p(o)#0123456789abcdefghijklmnopqrstuvw"#
+
+    @Test(arguments: [
+        #"printf %s "$S" | base64"#, #"echo "$S" | base64 -w 64"#, #"printf %s "ada:$S" | base64"#,
+        #"echo "me:$S" | base64 | sed 's/^/    /; s/$/\r/'"#, #"printf %s "x:$S" | base64 | tr '+/' '-_'"#,
+        #"printf %s "$S" | base64 | awk '{ printf "%s\\n", $0 }'"#, #"printf %s "$S" | od -An -v -tx1"#,
+        #"printf %q "$S""#, #"LC_ALL=C; printf %q "$S""#, #"set -x; : "$S""#, #"declare -p S"#, #"echo "${S@Q}""#,
+        #"dash -c 'export -p' | grep ' S='"#, #"echo "$S" | fold -w 40"#,
+    ])
+    func `a secret is masked as real tools print it, wherever the chunks end`(script: String) throws {
+        let (process, pipe) = (Process(), Pipe())
+        process.executableURL = URL(filePath: "/bin/bash")
+        process.arguments = ["-c", script]
+        process.environment = ["S": Self.awkward, "PATH": "/usr/bin:/bin", "LC_ALL": "C.UTF-8"]
+        (process.standardOutput, process.standardError) = (pipe, pipe)
+        try process.run()
+        let printed = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        process.waitUntilExit()
+        try #require(process.terminationStatus == 0 && printed.count >= Self.awkward.count)
+        let mask = SecretMask([Self.awkward])
+        let masked = mask.mask(printed)
+        #expect(masked.contains("<secret>") && masked.count <= 24, "\(masked)")
+        let scalars = printed.unicodeScalars
+        for cut in scalars.indices {
+            let stream = StreamMask(mask)
+            let shown = [scalars[..<cut], scalars[cut...]].map { stream.pass(String($0), isError: false) }
+            #expect(shown.joined() + stream.finish(isError: false) == masked)
+        }
+    }
+
+    @Test func `a secret of several lines is masked with any line ending`() {
+        let mask = SecretMask(["first line of it\nend\n"])
+        #expect(mask.mask("a first line of it\r\nend\r\nz") == "a <secret>\r\nz")
+    }
+
+    @Test func `secrets that overlap or contain each other are masked completely`() {
+        let mask = SecretMask(["sesame", "sesame-street", "street-wise"])
+        #expect(mask.mask("a sesame-street-wise z") == "a <secret> z")
+        let stream = StreamMask(mask)
+        let shown = ["a sesame", "-street z"].map { stream.pass($0, isError: false) }
+        #expect(shown.joined() + stream.finish(isError: false) == "a <secret> z")
+    }
+
+    @Test func `a secret that a kill interrupts is masked before the shell's message`() {
+        let report = CommandReport(.exited(status: 137), standardError: "\(Self.secret.prefix(15))Killed\n")
+        #expect(RunSecrets(["token": Secret(Self.secret)]).mask(report).standardError == "<secret>Killed\n")
+    }
+
+    @Test func `a short word does not match across other words, and a weak unrelated password is not masked`() {
+        let secrets = RunSecrets(["token": Secret("test")], unrelated: [Secret("kafka"), Secret("long-enough")])
+        let report = CommandReport(.exited(status: 0), standardOutput: "late stage /var/lib/kafka long-enough")
+        #expect(secrets.mask(report).standardOutput == "late stage /var/lib/kafka <secret>")
+    }
+
+    @Test(.timeLimit(.minutes(1)))
+    func `a text that always nearly matches a long secret takes linear time`() {
+        let (secret, text) = (String(repeating: "a", count: 20_000) + "b", String(repeating: "a", count: 500_000))
+        #expect(SecretMask([secret]).mask(text + secret) == text + "<secret>")
+    }
+
     @Test func `a partial secret next to a truncation gap is masked`() {
         let (half, rest) = (Self.secret.prefix(12), Self.secret.suffix(9))
         #expect(
-            self.mask.maskCut("a \(half)\(CommandReport.gap)\(rest) z") == "a <secret>\(CommandReport.gap)<secret> z"
+            self.mask.mask("a \(half)\(CommandReport.gap)\(rest) z") == "a <secret>\(CommandReport.gap)<secret> z"
         )
-        #expect(self.mask.maskCut("a \(CommandReport.gap) z") == "a \(CommandReport.gap) z")
+        #expect(self.mask.mask("a \(CommandReport.gap) z") == "a \(CommandReport.gap) z")
     }
 
     @Test func `probe results of any shape are masked`() {
@@ -97,13 +158,16 @@ import Testing
     }
 
     @Test(arguments: ["", "long\(CommandReport.gap)"])
-    func `the start of a secret at the end of the output is masked unless the command exited`(start: String) {
+    func `the start of a secret at the end of the output is masked unless the command succeeded`(start: String) {
         let secrets = RunSecrets(["token": Secret(Self.secret)])
         func output(after ending: CommandReport.Ending) -> String {
             secrets.mask(CommandReport(ending, standardOutput: "\(start) see s3cr")).standardOutput
         }
         #expect(output(after: .inDoubt(reason: "the connection was lost")) == "\(start) see <secret>")
         #expect(output(after: .exited(status: 0)) == "\(start) see s3cr")
+        for status in [1, 124, 137, 143, 255] {
+            #expect(output(after: .exited(status: status)) == "\(start) see <secret>")
+        }
     }
 
     @Test func `output that only starts like a secret is eventually shown`() {
@@ -123,6 +187,6 @@ import Testing
             standardOutput: "a \(Self.secret.prefix(9))",
             isOutputCut: true
         )
-        #expect(book.mask(report).standardOutput == "a <secret>")
+        #expect(book.mask(response: report).standardOutput == "a <secret>")
     }
 }

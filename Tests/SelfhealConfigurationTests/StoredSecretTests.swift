@@ -80,6 +80,22 @@ import Testing
         #expect(inventory.endpoints?.first?.headers["Origin"] == "http://selfheal")
     }
 
+    @Test(arguments: [
+        "services: { db: { strat: [ctl, --password, hunter2, start] } }",
+        "services: { db: { strat: [curl, -u, 'ada:hunter2'] } }",
+        "services: { db: { strat: [env, PGPASSWORD=hunter2, ctl] } }",
+        "services: { db: { start: [ctl, --password, hunter2 } }", "setings: { a: 'Bearer hunter2' }",
+        "setings: { a: 'http://ada:hunter2@${HOST}/' }", "setings: { cookie: hunter2 }",
+        "setings: { a: 'https://hooks.slack.com/hunter2' }", "kafka: { pasword: hunter2 }",
+        "setings: {} # was password=hunter2", "monitoring: { interval: '${DB_PASSWORD}' }",
+    ])
+    func `diagnostics and config show mask the same values`(line: String) throws {
+        let loaded = Loaded.withCluster(line, environment: Self.environment).result
+        let problems = DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics)
+        #expect(problems.contains("selfheal.yaml:2") && !problems.contains("hunter2"), "\(problems)")
+        #expect(EffectiveConfiguration(loaded, withDefaults: false)?.yaml.contains("hunter2") != true)
+    }
+
     @Test func `a reference follows a new password, but not a password of another server`() throws {
         let stored = try Self.load(#"settings: { a: "http://ada:old@${HOST}/" }"#).settings[0].value.value
         let rotated = try Self.load(#"settings: { b: c, a: "http://ada:new@${HOST}/" }"#, ["HOST": "db2"])

@@ -88,8 +88,7 @@ import Testing
     }
 
     @Test func `a reference in a parameter is not resolved`() async throws {
-        let (seen, stored) = try await Self.run { $0.inventory.endpoints?.first?.headers["X-Api-Key"] ?? "" }
-        #expect(seen.count == 1, "only the probe is sent")
-        #expect(stored.contains("this run may not use it"))
+        let (seen, _) = try await Self.run { _ in "<secret:PW>" }
+        #expect(seen.last == "Basic YWRhOmh1bnRlcjItbmV3|hunter2-token <secret:PW>|hunter2-key")
     }
 }

@@ -201,13 +201,13 @@ import Testing
         let error = await #expect(throws: EngineError.self) {
             _ = try await engine.drive("run-1", observer: RecordingObserver())
         }
-        #expect(error?.message.contains("'token': \(path) cannot be read") == true)
+        #expect(error?.message.contains("'token': the file '\(path)' cannot be opened") == true)
         // A pipe without a writer must not block the engine.
         #expect(mkfifo(path, 0o600) == 0)
         let pipe = await #expect(throws: EngineError.self) {
             _ = try await engine.drive("run-1", observer: RecordingObserver())
         }
-        #expect(pipe?.message.contains("\(path) is not a regular file") == true)
+        #expect(pipe?.message.contains("'\(path)' is not a regular file") == true)
         unlink(path)
         try Data("sesame\n".utf8).write(to: URL(filePath: path))
         defer { try? FileManager.default.removeItem(atPath: path) }

@@ -98,7 +98,7 @@ package final class CurlRequestRunner: RequestRunner {
             state.inProgress[act.effect] = nil
             return state.stopped.remove(act.effect) != nil
         }
-        return RunSecrets(masking: used).mask(wasStopped ? Self.stopped(report) : report)
+        return RunSecrets(masking: used).mask(response: wasStopped ? Self.stopped(report) : report)
     }
 
     private static func http(_ request: Action.Request, of act: Action) -> HTTPRequest {

@@ -21,10 +21,10 @@ extension HTTPRequest {
         var headers: [HTTPHeader] = []
         do throws(ConfiguredSecrets.Missing) {
             for (name, value) in endpoint.headers.sorted(by: { $0.key < $1.key }) {
-                headers.append(HTTPHeader(name, try secrets.unlimited.reveal(value, used: &used)))
+                headers.append(HTTPHeader(name, try secrets.reveal(value, used: &used)))
             }
             if let proxy = endpoint.proxy {
-                self.proxy = .url(try secrets.unlimited.reveal(proxy, used: &used))
+                self.proxy = .url(try secrets.reveal(proxy, used: &used))
             }
         } catch {
             throw SecretReading.Problem(message: "endpoint \(endpoint.url): \(error.message)")

@@ -42,7 +42,7 @@ package struct KubernetesLogin: Sendable {
         self.authorities = access.authorities
         var used: [Secret<String>] = []
         do throws(ConfiguredSecrets.Missing) {
-            self.url = try secrets.unlimited.reveal(self.url, used: &used)
+            self.url = try secrets.reveal(self.url, used: &used)
             self.secretsInURL = used
         } catch {
             throw KubernetesError(error.message)

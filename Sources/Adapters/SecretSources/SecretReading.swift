@@ -15,9 +15,12 @@ package enum SecretReading {
         }
     }
 
-    private static let byteLimit = 4_096
-
-    package static func read(_ source: SecretSource, evenIfExposed: Bool = false) throws(Problem) -> Secret<String> {
+    /// Reads a secret; a file must not be readable by others unless `evenIfExposed` is set.
+    package static func read(
+        _ source: SecretSource,
+        evenIfExposed: Bool = false,
+        extent: SecretFile.Extent = .firstLine
+    ) throws(Problem) -> Secret<String> {
         switch source {
         case .variable(let name):
             guard let value = self.variable(name) else {
@@ -25,7 +28,7 @@ package enum SecretReading {
             }
             return Secret(value)
         case .file(let path):
-            return try self.file(path, evenIfExposed: evenIfExposed)
+            return try self.file(path, evenIfExposed: evenIfExposed, extent)
         case .external(let key):
             return try self.cached(key)
         }
@@ -35,8 +38,12 @@ package enum SecretReading {
         getenv(name).map { String(cString: $0) }
     }
 
-    /// Reads the first line of a file, which must not be readable by others unless `evenIfExposed` is set.
-    private static func file(_ path: String, evenIfExposed: Bool) throws(Problem) -> Secret<String> {
+    private static func file(
+        _ path: String,
+        evenIfExposed: Bool,
+        _ extent: SecretFile.Extent
+    ) throws(Problem) -> Secret<String> {
+        // A pipe without a writer would block the open.
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)
         guard descriptor >= 0 else {
             throw Problem(message: "the file '\(path)' cannot be opened: \(String(cString: strerror(errno)))")
@@ -44,18 +51,28 @@ package enum SecretReading {
         defer { close(descriptor) }
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            throw Problem(message: "'\(path)' is not a file")
+            throw Problem(message: "'\(path)' is not a regular file")
         }
         let isExposed = status.st_uid == geteuid() ? status.st_mode & 0o077 != 0 : status.st_mode & 0o007 != 0
         guard !isExposed || evenIfExposed else {
             throw Problem(message: "the file '\(path)' is readable by other users; run 'chmod 600 \(path)'")
         }
-        var bytes = [UInt8](repeating: 0, count: Self.byteLimit)
-        let count = bytes.withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
-        guard count >= 0 else {
-            throw Problem(message: "the file '\(path)' cannot be read: \(String(cString: strerror(errno)))")
+        var bytes: [UInt8] = []
+        var buffer = [UInt8](repeating: 0, count: 4_096)
+        while bytes.count <= SecretFile.limit {
+            let count = buffer.withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
+            guard count >= 0 else {
+                throw Problem(message: "the file '\(path)' cannot be read: \(String(cString: strerror(errno)))")
+            }
+            guard count > 0 else {
+                break
+            }
+            bytes += buffer[..<count]
         }
-        let line = bytes.prefix(count).prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
-        return Secret(String(decoding: line, as: UTF8.self))
+        do {
+            return Secret(try SecretFile.text(of: bytes, extent))
+        } catch {
+            throw Problem(message: "the file '\(path)' cannot be used as a secret: \(error.reason)")
+        }
     }
 }

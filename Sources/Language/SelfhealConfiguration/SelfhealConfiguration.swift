@@ -136,17 +136,20 @@ package struct SelfhealConfiguration: Hashable, Settings {
             loaded.incomplete = tree.removeIncompleteChannels(&expansion)
         }
         loaded.sought += expansion.secretFiles
+        var extraction = SecretExtraction(expansion)
+        let withReferences = extraction.extract(from: tree)
         let reader = ConfigurationReader(
             sink: sink,
             expanded: expansion.expanded,
             directories: layers.directories,
             channelsLeftOut: loaded.incomplete,
             sources: sources,
-            hasVault: layers.external.sections.contains("vault")
+            hasVault: layers.external.sections.contains("vault"),
+            secretSpans: extraction.spans
         )
-        var extraction = SecretExtraction(expansion)
-        var configuration = reader.configuration(extraction.extract(from: tree))
+        var configuration = reader.configuration(withReferences)
         configuration?.secrets = extraction.secrets
+        configuration?.secrets.sources = expansion.keptSources
         loaded.discovery = configuration.flatMap { Discovery(reader.discoveryRequests.sources, in: $0) }
         loaded.secretSpans = extraction.spans
         configuration?.variables = expansion.variables

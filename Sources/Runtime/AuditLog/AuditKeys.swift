@@ -5,6 +5,7 @@ import Crypto
 import FoundationEssentials
 import Glibc
 import RunVocabulary
+import SystemIO
 
 /// The files with the audit log's keys, which are created when they are first needed.
 ///
@@ -75,6 +76,7 @@ package struct AuditKeys: Hashable, Sendable {
         let line = Array((Base64.text((0..<Self.keyBytes).map { _ in UInt8.random(in: 0...255) }) + "\n").utf8)
         let draft = "\(path).\(UInt64.random(in: 0...UInt64.max))"
         _ = mkdir(self.directory, 0o700)
+        GitIgnore.protect(self.directory)
         let file = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         defer {
             if file >= 0 {

@@ -50,8 +50,6 @@ struct DiscoveryQuery {
             if let port = node.port, byName[node.name]?.count != 1 {
                 node.name += "-\(port)"
             }
-            // A label from outside must not be able to name one of the configuration's secrets.
-            node.labels = node.labels.filter { !$0.value.utf8.contains(ConfiguredSecrets.referencePrefix.utf8) }
             return node
         }
     }

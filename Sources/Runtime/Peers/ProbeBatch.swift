@@ -77,7 +77,7 @@ final class InventoryDigest: Sendable {
             }
             var used: [Secret<String>] = []
             let text = String(decoding: bytes, as: UTF8.self)
-            let revealed = (try? secrets.unlimited.reveal(text, used: &used)) ?? text
+            let revealed = (try? secrets.reveal(text, used: &used)) ?? text
             let hash = Base64.text(Array(SHA256.hash(data: Array(revealed.utf8))))
             cached = (clusters, secrets, hash)
             return hash

@@ -353,7 +353,6 @@ package struct RunDriver: Sendable {
         case .probe(let request, let order):
             work.addTask {
                 let reports = dependencies.secrets.mask(await dependencies.probes.probe(order, in: inventory))
-                    .map { ConfiguredSecrets.withoutReferences($0) }
                 inbox.post { .probed(request, reports: reports, at: $0) }
             }
         case .observe(let request, let nodes):

@@ -5,121 +5,135 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// The secret parameters of one run, held only in memory.
+/// The secrets of one run, held only in memory.
 ///
-/// The machine knows only their names. This type substitutes them into an action right before it is sent, and masks
-/// them in the result, so that a script that prints its environment does not leak a secret into the journal.
+/// The machine knows only their names. This type substitutes them into an action right before it is sent. It masks all
+/// of them in every result, because one step can print what another one wrote.
 package struct RunSecrets: Sendable {
-    private let values: [String: Secret<String>]
-    private let mask: SecretMask
-    /// The secrets of the configuration that this run may use.
-    package var configured = ConfiguredSecrets()
-
-    /// Creates a set of secrets that also masks `others`, which belong to no parameter.
-    package init(_ values: [String: Secret<String>] = [:], masking others: [Secret<String>] = []) {
-        self.values = values
-        self.mask = SecretMask((Array(values.values) + others).flatMap { Self.spellings(of: $0.reveal()) })
+    /// A secret without a value.
+    package struct Missing: Error {
+        package let message: String
     }
 
-    /// Returns a copy that also masks the configured secrets that one action was sent with.
-    func masking(_ others: [Secret<String>]) -> RunSecrets {
-        others.isEmpty ? self : RunSecrets(self.values, masking: others)
-    }
-
-    /// Returns the secret and its JSON encodings, from which an expression could recover it.
+    /// The minimum length of a masked secret that the run's steps cannot send.
     ///
-    /// Servers may escape slashes, non-ASCII characters or HTML characters.
-    private static func spellings(of secret: String) -> Set<String> {
-        let json = String(JSON.string(secret).text.unicodeScalars.dropFirst().dropLast())
-        func escaping(_ isEscaped: (Unicode.Scalar) -> Bool) -> String {
-            json.unicodeScalars.map { scalar in
-                isEscaped(scalar)
-                    ? scalar.utf16.map { "\\u" + ("000" + String($0, radix: 16)).suffix(4) }.joined() : String(scalar)
-            }.joined()
-        }
-        let all = [json, escaping { !$0.isASCII }, escaping("<>&".unicodeScalars.contains)]
-        return Set([secret] + all + all.map { $0.replacing("/", with: "\\/") })
+    /// A weak password elsewhere in the configuration, such as `kafka`, must not change the paths that a command lists.
+    private static let shortestUnrelated = 8
+
+    private let parameters: [String: Secret<String>]
+    private let configured: ConfiguredSecrets
+    /// Whether the steps can send any secret, in which case no receipt keeps output.
+    private let canSendSecrets: Bool
+    private let mask: SecretMask
+
+    /// Creates the secrets of a run.
+    ///
+    /// - Parameters:
+    ///   - parameters: The secret parameters by name.
+    ///   - configured: The values of the references in actions.
+    ///   - usable: The further secrets that the steps can send.
+    ///   - unrelated: The secrets that a step can only come across.
+    package init(
+        _ parameters: [String: Secret<String>] = [:],
+        configured: ConfiguredSecrets = ConfiguredSecrets(),
+        masking usable: [Secret<String>] = [],
+        unrelated: [Secret<String>] = []
+    ) {
+        let own = (Array(parameters.values) + usable).map { $0.reveal() }
+        self.parameters = parameters
+        self.configured = configured
+        self.canSendSecrets = !own.isEmpty
+        self.mask = SecretMask(own + unrelated.map { $0.reveal() }.filter { $0.utf8.count >= Self.shortestUnrelated })
     }
 
-    /// Returns the action with its secrets substituted, or the name of a missing secret.
-    func reveal(_ act: Action) -> Result<Action, Missing> {
+    // MARK: Substituting
+
+    /// Returns the action with its secrets substituted.
+    package func reveal(_ act: Action) throws(Missing) -> Action {
         var act = act
-        act.holdsSecrets = act.holdsSecrets || act.variables.contains { !$0.pieces.isEmpty }
-        do throws(Missing) {
-            act.setting.environment = try self.reveal(act.setting.environment)
-            act.setting.input = try self.reveal([act.setting.input].compactMap { $0 }).first
-            switch act.command {
-            case .arguments: break
-            case .script(let text, let environment):
-                act.command = .script(text: text, environment: try self.reveal(environment))
-            case .request(var request):
-                request.headers = try self.reveal(request.headers)
-                request.body = try self.reveal([request.body].compactMap { $0 }).first
-                act.command = .request(request)
-            }
-            return .success(act)
+        act.holdsSecrets = act.holdsSecrets || self.canSendSecrets
+        act.setting.environment = try act.setting.environment.map(self.reveal(variable:))
+        act.setting.input = try act.setting.input.map(self.reveal(variable:))
+        act.setting.directory = try act.setting.directory.map(self.reveal(text:))
+        switch act.command {
+        case .arguments(let words): act.command = .arguments(try words.map(self.reveal(text:)))
+        case .script(let text, let environment):
+            act.command = .script(text: text, environment: try environment.map(self.reveal(variable:)))
+        case .request(var request):
+            request.url = try self.reveal(text: request.url)
+            request.headers = try request.headers.map(self.reveal(variable:))
+            request.body = try request.body.map(self.reveal(variable:))
+            act.command = .request(request)
+        }
+        return act
+    }
+
+    private func reveal(text: String) throws(Missing) -> String {
+        var used: [Secret<String>] = []
+        do throws(ConfiguredSecrets.Missing) {
+            return try self.configured.reveal(text, used: &used)
         } catch {
-            return .failure(error)
+            throw Missing(message: error.message)
         }
     }
 
-    struct Missing: Error {
-        let name: String
-    }
-
-    private func reveal(_ variables: [Action.Variable]) throws(Missing) -> [Action.Variable] {
-        var revealed: [Action.Variable] = []
-        for variable in variables {
-            guard !variable.pieces.isEmpty else {
-                revealed.append(variable)
-                continue
-            }
-            var value = ""
-            for piece in variable.pieces {
-                switch piece {
-                case .literal(let text): value += text
-                case .secret(let name):
-                    guard let secret = self.values[name] else {
-                        throw Missing(name: name)
-                    }
-                    value += secret.reveal()
+    private func reveal(variable: Action.Variable) throws(Missing) -> Action.Variable {
+        var value = ""
+        for piece in variable.pieces.isEmpty ? [.literal(variable.value)] : variable.pieces {
+            switch piece {
+            case .literal(let text): value += try self.reveal(text: text)
+            case .secret(let name):
+                guard let secret = self.parameters[name] else {
+                    throw Missing(message: "the secret '\(name)' is not available to this engine")
                 }
+                value += secret.reveal()
             }
-            revealed.append(Action.Variable(name: variable.name, value: value))
         }
-        return revealed
+        return Action.Variable(name: variable.name, value: value)
     }
+
+    // MARK: Masking
 
     /// Returns a mask for one command's streamed output.
     func streamMask() -> StreamMask {
         StreamMask(self.mask)
     }
 
+    /// Masks the report of a command.
     package func mask(_ report: CommandReport) -> CommandReport {
+        self.mask(report, mayBeKilled: report.mayBeKilled)
+    }
+
+    /// Masks the report of a request, whose status is not an exit status.
+    package func mask(response report: CommandReport) -> CommandReport {
+        self.mask(report, mayBeKilled: false)
+    }
+
+    private func mask(_ report: CommandReport, mayBeKilled: Bool) -> CommandReport {
         guard !self.mask.isEmpty else {
             return report
         }
-        var report = report
-        let (isCut, isInterrupted) = (report.isOutputCut, report.isInterrupted)
-        report.standardOutput = self.mask.maskCut(report.standardOutput, isCut: isCut, isInterrupted: isInterrupted)
-        report.standardError = self.mask.maskCut(report.standardError, isCut: isCut, isInterrupted: isInterrupted)
-        report.headers = report.headers?.map { self.mask.mask($0) }
+        func masked(_ text: String) -> String {
+            self.mask.mask(text, isCut: report.isOutputCut, mayBeKilled: mayBeKilled)
+        }
+        var result = report
+        result.standardOutput = masked(report.standardOutput)
+        result.standardError = masked(report.standardError)
+        result.headers = report.headers?.map { self.mask.mask($0) }
         switch report.ending {
-        case .notSent(let reason): report.ending = .notSent(reason: self.mask.mask(reason))
+        case .notSent(let reason): result.ending = .notSent(reason: self.mask.mask(reason))
         case .inDoubt(let reason, let mayStillRun):
-            report.ending = .inDoubt(reason: self.mask.mask(reason), mayStillRun: mayStillRun)
+            result.ending = .inDoubt(reason: self.mask.mask(reason), mayStillRun: mayStillRun)
         case .exited, .signalled, .timedOut, .stopped: break
         }
-        return report
+        return result
     }
-}
 
-extension RunSecrets {
     /// A text longer than this may have been truncated in the middle of a secret.
     private static let maxUntruncatedLength = 1_024
 
     /// Masks the secrets in probe reports, because a server may echo what it was sent.
-    func mask(_ reports: [ProbeReport]) -> [ProbeReport] {
+    package func mask(_ reports: [ProbeReport]) -> [ProbeReport] {
         guard !self.mask.isEmpty else {
             return reports
         }
@@ -142,30 +156,15 @@ extension RunSecrets {
     }
 
     private func mask(_ text: String) -> String {
-        let bytes = Array(text.utf8)
-        guard bytes.count > Self.maxUntruncatedLength else {
-            return self.mask.mask(text)
-        }
-        let (masked, rest) = self.mask.mask(bytes)
-        return String(decoding: masked + SecretMask.withoutBeginning(rest), as: UTF8.self)
+        self.mask.mask(text, isCut: text.utf8.count > Self.maxUntruncatedLength)
     }
 }
 
 extension CommandReport {
-    /// Whether the command has no exit status, as after a timeout or a lost connection, so its output may end mid-secret.
-    var isInterrupted: Bool {
-        if case .exited = self.ending { false } else { true }
-    }
-}
-
-extension Action {
-    /// All values of the action that can contain a secret.
-    fileprivate var variables: [Variable] {
-        let setting = self.setting.environment + [self.setting.input].compactMap { $0 }
-        switch self.command {
-        case .arguments: return setting
-        case .script(_, let environment): return setting + environment
-        case .request(let request): return setting + request.headers + [request.body].compactMap { $0 }
-        }
+    /// Whether a process of the command may have been killed while it printed a secret.
+    ///
+    /// Any failure counts, because shells, `timeout` and `ssh` each report a kill with a different status.
+    var mayBeKilled: Bool {
+        self.ending != .exited(status: 0)
     }
 }

@@ -3,6 +3,7 @@
 
 import Glibc
 import RunStorage
+import SystemIO
 
 /// The directory that holds a store, with its permission checks and file names.
 struct StoreDirectory: Hashable, Sendable {
@@ -34,6 +35,7 @@ struct StoreDirectory: Hashable, Sendable {
         guard access(self.path, W_OK | X_OK) == 0 else {
             throw self.cannotOpen("cannot write to the store's directory", errno)
         }
+        GitIgnore.protect(self.path)
     }
 
     /// Refuses a directory that another user could have tampered with.

@@ -5,6 +5,7 @@ import AuditLog
 import HostCommands
 import Leadership
 import Monitoring
+import RunExecutor
 package import RunPlan
 package import RunPorts
 import RunReports
@@ -58,7 +59,7 @@ extension Engine {
         return try await self.stopping(binding.run) {
             try await self.execute(
                 binding,
-                secrets: try await SecretReader.read(binding.secrets ?? [:]),
+                secrets: try await RunSecrets.read(for: binding, configured: self.configuration.secrets),
                 isFresh: true,
                 refusal: refusal,
                 log: StoreLog(store: self.store, audit: self.auditTrail, founding: founding),

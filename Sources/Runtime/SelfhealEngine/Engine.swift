@@ -366,7 +366,7 @@ package final class Engine: Sendable {
     ) async throws -> RunOutcome {
         let (binding, isFresh) = try await self.binding(of: run)
         // Read the secrets before taking the locks, so that a run without them blocks no other.
-        let secrets = try await SecretReader.read(binding.secrets ?? [:])
+        let secrets = try await RunSecrets.read(for: binding, configured: self.configuration.secrets)
         // A run that has started already holds its locks. A new run accepts no operator input while it waits for them.
         let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1, limit: 1)
         let isNew = records.isEmpty
@@ -429,10 +429,11 @@ package final class Engine: Sendable {
             clusters,
             after: isFresh ? [] : self.store.events(of: run)
         )
-        var (secrets, probes) = (secrets, self.probeRunner)
-        probes.secrets = probes.secrets.limited(to: binding)
-        secrets.configured = probes.secrets
-        let requests = CurlRequestRunner(transfer: self.transfer, inventory: binding.inventory, secrets: probes.secrets)
+        let requests = CurlRequestRunner(
+            transfer: self.transfer,
+            inventory: binding.inventory,
+            secrets: self.configuration.secrets
+        )
         let notices = self.notices(of: binding, source: observer as? any RunNoticeSource)
         #if DEBUG
         let log = CrashingLog.around(log.notifying(notices))
@@ -449,7 +450,7 @@ package final class Engine: Sendable {
             log: log,
             commands: runners.commands,
             requests: runners.requests,
-            probes: probes,
+            probes: self.probeRunner,
             messenger: self.outbox,
             observer: observer,
             clock: self.clock,

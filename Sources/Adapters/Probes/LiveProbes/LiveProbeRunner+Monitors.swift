@@ -58,8 +58,7 @@ extension LiveProbeRunner {
                 await self.askKafka(ask, of: node, in: inventory, timeout)
             } else {
                 await self.keeping(monitor.maxOutput).ask(
-                    question,
-                    revealing: self.secrets.unlimited,
+                    revealing: question,
                     of: node.becoming(monitor.probe.become),
                     in: inventory,
                     timeout

@@ -13,8 +13,7 @@ extension LiveProbeRunner {
     private static let quotingFacts = ["problem", "body", "headers", "text", "message", "stdout", "stderr"]
 
     func ask(
-        _ question: ProbeRequest.Question,
-        revealing secrets: ConfiguredSecrets,
+        revealing question: ProbeRequest.Question,
         of node: Node?,
         in inventory: Inventory,
         _ timeout: Milliseconds
@@ -23,7 +22,7 @@ extension LiveProbeRunner {
         var missing: ConfiguredSecrets.Missing?
         let revealed = question.mapTexts { text in
             do throws(ConfiguredSecrets.Missing) {
-                return try secrets.reveal(text, used: &used)
+                return try self.secrets.reveal(text, used: &used)
             } catch {
                 missing = error
                 return text
@@ -44,8 +43,8 @@ extension LiveProbeRunner {
     ) -> [String: Fact] {
         var monitor = monitor
         var used: [Secret<String>] = []
-        if let healthy = monitor.healthy, healthy.text.utf8.contains(ConfiguredSecrets.referencePrefix.utf8) {
-            guard let text = try? self.secrets.unlimited.reveal(healthy.text, used: &used),
+        if let healthy = monitor.healthy, ReferenceText.occurs(in: healthy.text) {
+            guard let text = try? self.secrets.reveal(healthy.text, used: &used),
                 let expression = CELExpression.parse(text).0
             else {
                 return ["problem": .string("a secret in 'healthy' is missing, or makes the expression invalid")]

@@ -35,7 +35,7 @@ package struct LiveProbeRunner: ProbeRunner {
     let resolverFile: String
     let observationTimeout: Milliseconds
     /// The values behind the references in monitors, endpoints and probe steps.
-    package var secrets: ConfiguredSecrets
+    let secrets: ConfiguredSecrets
     /// The number of bytes kept of a command's stream or a response's body.
     private(set) var outputLimit = OutputLimit.standard
 
@@ -67,7 +67,7 @@ package struct LiveProbeRunner: ProbeRunner {
     package func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
         let runner = self.keeping(order.outputLimit)
         guard !order.targets.isEmpty else {
-            let facts = await runner.ask(order.question, revealing: self.secrets, of: nil, in: inventory, order.timeout)
+            let facts = await runner.ask(revealing: order.question, of: nil, in: inventory, order.timeout)
             return [ProbeReport(target: nil, facts: facts)]
         }
         var width = Self.width
@@ -84,7 +84,7 @@ package struct LiveProbeRunner: ProbeRunner {
                 return await self.askKafka(questions, of: node, in: inventory, order.timeout)
             }
             let question = order.question(for: target)
-            return await runner.ask(question, revealing: self.secrets, of: node, in: inventory, order.timeout)
+            return await runner.ask(revealing: question, of: node, in: inventory, order.timeout)
         }
     }
 

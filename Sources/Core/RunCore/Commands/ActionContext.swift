@@ -66,7 +66,7 @@ extension ActionRendering {
             setting.environment.append(variable)
         }
         if let template = action.directory {
-            guard let directory = context.exactText(of: template, with: extra) else {
+            guard let directory = context.outgoingText(of: template, with: extra) else {
                 return .refused(context.undetermined("the directory", in: [template], with: extra))
             }
             guard directory.hasPrefix("/") else {

@@ -20,7 +20,7 @@ package enum ActionRendering {
     }
 
     static func render(_ action: RequestAction, _ context: RunContext) -> ActionRendering {
-        guard let url = context.exactText(of: action.url, as: .url) else {
+        guard let url = context.outgoingText(of: action.url, as: .url) else {
             let cause = context.problem(with: action.url, [:], as: .url).map { ": \($0)" } ?? ""
             return .refused(context.undetermined("the address") + context.wording(cause, firstRelease: ""))
         }
@@ -60,7 +60,7 @@ package enum ActionRendering {
             }
             return .command(.arguments(command), summary: "\(verb.rawValue) \(name)")
         case .command(let templates):
-            let words = templates.compactMap { context.exactText(of: $0, with: extra) }
+            let words = templates.compactMap { context.outgoingText(of: $0, with: extra) }
             guard words.count == templates.count else {
                 return .refused(context.undetermined("a value in the command", in: templates, with: extra))
             }
@@ -85,6 +85,22 @@ extension RunContext {
     ///
     /// Returns `nil` if the value is unknown.
     func variable(_ name: String, _ template: Template, with extra: NamedValues = [:]) -> Action.Variable? {
+        guard var variable = self.render(name, template, with: extra) else {
+            return nil
+        }
+        guard ReferenceText.occurs(in: variable.value) else {
+            return variable
+        }
+        let sealed = self.sealing.render(name, template, with: extra)
+        variable.value = ReferenceText.outgoing(variable.value, sealed: sealed?.value)
+        for case (let index, .literal(let text)) in variable.pieces.enumerated() {
+            let copy: String? = if case .literal(let copy)? = sealed?.pieces[index] { copy } else { nil }
+            variable.pieces[index] = .literal(ReferenceText.outgoing(text, sealed: copy))
+        }
+        return variable
+    }
+
+    private func render(_ name: String, _ template: Template, with extra: NamedValues) -> Action.Variable? {
         var pieces: [Action.Variable.Piece] = []
         var shown = ""
         var hasSecret = false

@@ -65,7 +65,7 @@ extension ProbeRequest {
         _ context: RunContext
     ) {
         func resolve(_ names: NamedValues) -> Question? {
-            specification.question { context.exactText(of: $0, with: names, as: $1) }
+            specification.question { context.outgoingText(of: $0, with: names, as: $1) }
         }
         var byTarget: [NodeName: Question] = [:]
         for target in specification.readsTarget ? targets : [] {

@@ -13,9 +13,18 @@ extension NodeMonitor {
     /// Returns the probe for this node, or `nil` if one of its templates cannot be evaluated from the inventory.
     package func question(about node: Node) -> ProbeRequest.Question? {
         self.probe.question { template, role in
-            try? template.render(as: role, isConfigured: { _ in true }) {
-                self.evaluate($0, ["target": NodeValue.unobserved(node)])
+            func text(of template: Template, isSealed: Bool) -> String? {
+                try? template.render(as: role, isConfigured: { _ in true }) {
+                    self.evaluate($0, ["target": NodeValue.unobserved(node, isSealed: isSealed)])
+                }
             }
+            // Unlike a runbook's, a monitor's own text is part of the configuration.
+            func sealedText() -> String? {
+                CELTemplate.parse(ReferenceText.sealed(template.text)).0.flatMap {
+                    text(of: Template($0, place: template.place), isSealed: true)
+                }
+            }
+            return text(of: template, isSealed: false).map { ReferenceText.outgoing($0, sealed: sealedText()) }
         }
     }
 

@@ -12,8 +12,11 @@ struct NamedValues: Hashable, Sendable {
         let value: CELValue
         /// Whether the value contains nodes, whose facts keep changing.
         let containsNodes: Bool
+        /// The value with the configuration's references sealed, or `nil` if it has no references.
+        let sealed: CELValue?
 
-        init(_ name: String, _ value: CELValue) {
+        init(_ name: String, _ value: CELValue, sealed: CELValue? = nil) {
+            self.sealed = sealed
             self.name = name
             self.value = value
             self.containsNodes = NodeValue.containsNodes(value)
@@ -31,8 +34,8 @@ struct NamedValues: Hashable, Sendable {
         self.entries.first { $0.name.isSame(as: name) }
     }
 
-    mutating func set(_ name: String, to value: CELValue) {
-        let entry = Entry(name, value)
+    mutating func set(_ name: String, to value: CELValue, sealed: CELValue? = nil) {
+        let entry = Entry(name, value, sealed: sealed)
         if let index = self.entries.firstIndex(where: { $0.name == name }) {
             self.entries[index] = entry
         } else {

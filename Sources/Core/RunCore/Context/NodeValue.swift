@@ -29,11 +29,12 @@ enum NodeValue {
     }
 
     /// Returns a node with only its inventory data.
-    static func unobserved(_ node: Node) -> CELValue {
+    static func unobserved(_ node: Node, isSealed: Bool = false) -> CELValue {
         let unknown = CELValue.unknown(CELUnknown("a monitor does not know what others observed"))
         let source = NodeFields([node], 0, nil)
         let fields = ResultTypes.node.fields.map { field in
-            CELRecord.Field(field.name, source.observedFact(field.name) ?? unknown)
+            let sealed = isSealed ? source.sealedValue(of: field.name) : nil
+            return CELRecord.Field(field.name, sealed ?? source.observedFact(field.name) ?? unknown)
         }
         return .record(CELRecord(ResultTypes.node.name, identity: node.name.text, fields: fields))
     }
@@ -155,7 +156,7 @@ final class NodeSnapshot: Sendable {
 }
 
 /// The fields of one inventory node and its observed facts.
-private final class NodeFields: CELFieldSource {
+private final class NodeFields: SealableFields {
     private let nodes: [Node]
     let place: Int
     private let seen: NodeSnapshot?
@@ -177,6 +178,15 @@ private final class NodeFields: CELFieldSource {
             return fact.value
         }
         return self.observedFact(field) ?? self.unseen(field)
+    }
+
+    func sealedValue(of field: String) -> CELValue? {
+        guard field == "labels" else {
+            return nil
+        }
+        let node = self.nodes[self.place]
+        let labels = node.labels.map { ($0, CELValue.string(node.isSecretLabel($0) ? ReferenceText.sealed($1) : $1)) }
+        return .map(CELMap(strings: labels))
     }
 
     /// Returns a field from the inventory.

@@ -57,6 +57,9 @@ extension CommandReport {
         if self.isOutputCut, text.utf8.contains(Self.gap.utf8) || !text.isEmpty && !other.utf8.contains(Self.gap.utf8) {
             return "\(subject()) was cut at the output limit; \(OutputLimit.remedy)"
         }
+        if self.isOutputCut, text.isEmpty, other.isEmpty {
+            return "\(subject()) was not kept on the host, because it may have held a secret"
+        }
         switch self.ending {
         case .exited, .notSent: return nil
         case .signalled, .timedOut, .stopped, .inDoubt:

@@ -127,6 +127,11 @@ extension RunContext {
     ///
     /// An error yields unknown, with the error as the reason.
     func evaluate(_ expression: CELExpression, with extra: NamedValues = [:]) -> CELValue {
+        let value = self.plainValue(of: expression, with: extra)
+        return self.isSealing ? self.sealedValue(of: expression, plain: value, with: extra) ?? value : value
+    }
+
+    private func plainValue(of expression: CELExpression, with extra: NamedValues) -> CELValue {
         do {
             let value = try expression.pathTree.evaluate(
                 hostFunctions: HostFunctions.table,

@@ -21,6 +21,8 @@ struct RunContext: Hashable, Sendable {
     /// Whether the current event is an operator's cancel, which is the only way to stop a called runbook during its
     /// undo.
     var isCancelling = false
+    /// Whether expressions yield sealed references, which is true only in the copy that ``sealing`` returns.
+    var isSealing = false
     /// The actions that can be undone, in execution order.
     var undoable: [UndoEntry] = []
     /// The actions that ended in doubt and are unresolved.

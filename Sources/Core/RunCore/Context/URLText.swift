@@ -91,7 +91,7 @@ struct URLText {
             return try self.inQuery(value, isConfigured: isConfigured, before: rest)
         }
         if !hasPath, !self.text.isEmpty, rest.prefix(while: { !"/?#".contains($0) }).contains("@") {
-            return Self.escaped(value, keeping: Self.inUserInfo)
+            return Self.escaped(ReferenceText.marking(value, as: .value), keeping: Self.inUserInfo)
         }
         let continuesBase = self.isBase && (value.hasPrefix("/") || value.hasPrefix("?"))
         guard hasPath, !continuesBase, !isConfigured else {
@@ -102,7 +102,8 @@ struct URLText {
         }
         let isWholePath =
             self.shape.hasSuffix("/") && self.shape.count { $0 == "/" } == 1 && rest.prefix { $0 != "?" }.isEmpty
-        let encoded = Self.escaped(value, keeping: Self.inSegment + (isWholePath ? "/" : ""))
+        let marked = ReferenceText.marking(value, as: rest.prefix { $0 != "?" }.isEmpty ? .endOfPath : .value)
+        let encoded = Self.escaped(marked, keeping: Self.inSegment + (isWholePath ? "/" : ""))
         let segment =
             self.shape.reversed().prefix { $0 != "/" }.reversed() + encoded + rest.prefix { !"/?#".contains($0) }
         let names = String(segment).lowercased().replacing("%2e", with: ".").split(separator: "/")
@@ -121,7 +122,9 @@ struct URLText {
         guard !addsPair else {
             throw Self.ambiguity(of: value)
         }
-        return Self.escaped(value, keeping: atName || rest.hasPrefix("=") ? "" : Self.inQueryValue)
+        // A secret in the place of a name, such as a signed query, has whole parameters.
+        let marked = atName ? value : ReferenceText.marking(value, as: .value)
+        return Self.escaped(marked, keeping: atName || rest.hasPrefix("=") ? "" : Self.inQueryValue)
     }
 
     /// Inserts a value that may have several parts of the URL: a base address, a host or a path with its query.
@@ -141,13 +144,14 @@ struct URLText {
 
     /// Percent-encodes a value, except for its references to secrets.
     private static func escaped(_ value: String, keeping kept: String) -> String {
-        let isEncoded = self.isEncoded(value, keeping: kept)
+        let isEncoded = WebURL.isEncoded(value, keeping: kept)
         var encoded = ""
         var rest = value[...]
         while let character = rest.first {
-            if rest.hasPrefix(ConfiguredSecrets.referencePrefix), let end = rest.firstIndex(of: ">") {
-                encoded += rest[...end]
-                rest = rest[end...]
+            if let reference = ReferenceText.reference(atStartOf: rest) {
+                encoded += reference
+                rest = rest[reference.endIndex...]
+                continue
             } else if kept.contains(character) || isEncoded && "%+".contains(character) {
                 encoded.append(character)
             } else {
@@ -156,12 +160,5 @@ struct URLText {
             rest = rest.dropFirst()
         }
         return encoded
-    }
-
-    /// Whether the value has escapes, all of them valid, and no delimiter that an encoder would have replaced.
-    private static func isEncoded(_ value: String, keeping kept: String) -> Bool {
-        let escapes = value.split(separator: "%", omittingEmptySubsequences: false).dropFirst()
-        return !escapes.isEmpty && escapes.allSatisfy { $0.prefix(2).count { $0.isASCII && $0.isHexDigit } == 2 }
-            && !value.contains { $0.isWhitespace || "#&/?".contains($0) && !kept.contains($0) }
     }
 }

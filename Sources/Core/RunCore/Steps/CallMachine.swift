@@ -170,6 +170,9 @@ extension Frame {
                 self.parameters[parameter.name] = .secret(parameter.name)
             } else {
                 self.parameters[parameter.name] = argument.map(value) ?? parameter.defaultValue?.value
+                if let argument, let plain = self.parameters[parameter.name] {
+                    self.sealedParameters[parameter.name] = context.sealedValue(of: argument.cel, plain: plain)
+                }
             }
         }
         var inside = context

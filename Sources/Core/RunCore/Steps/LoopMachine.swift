@@ -22,6 +22,8 @@ struct LoopMachine: Hashable, Sendable {
     }
 
     private let elements: [CELValue]
+    /// The elements with the configuration's references sealed, or `nil` if they have no references.
+    private let sealedElements: [CELValue]?
     private var next = 0
     private var running: [Iteration] = []
     private var outcomes: [Int: Outcome] = [:]
@@ -35,8 +37,9 @@ struct LoopMachine: Hashable, Sendable {
         didSet { self.isStopping = self.isStopping || self.finish != nil }
     }
 
-    init(elements: [CELValue]) {
+    init(elements: [CELValue], sealed: CELValue?) {
         self.elements = elements
+        self.sealedElements = if case .list(let list)? = sealed, list.count == elements.count { list } else { nil }
     }
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
@@ -157,10 +160,12 @@ struct LoopMachine: Hashable, Sendable {
         while self.running.count < width, self.mayBegin(action) {
             let index = self.next
             self.next += 1
+            var variables: NamedValues = [:]
+            variables.set(action.name, to: self.elements[index], sealed: self.sealedElements?[index])
             var sequence = SequenceMachine(
                 region: action.body,
                 prefix: "\(step.key)[\(index)]/",
-                variables: [action.name: self.elements[index]],
+                variables: variables,
                 width: self.elements.count
             )
             if let ending = sequence.enter(&context) {
@@ -205,16 +210,18 @@ struct LoopMachine: Hashable, Sendable {
             completion.reason = finish.reason
         }
         completion.items = self.elements.indices.map { index in
-            .record(
-                CELRecord(
-                    ResultTypes.item.name,
-                    fields: [
-                        .init("value", self.elements[index]),
-                        .init("outcome", .string(self.outcomes[index]?.rawValue ?? "")),
-                        .init("succeeded", .bool(self.outcomes[index] == .succeeded)),
-                    ]
-                )
+            let item = CELRecord(
+                ResultTypes.item.name,
+                fields: [
+                    .init("value", self.elements[index]),
+                    .init("outcome", .string(self.outcomes[index]?.rawValue ?? "")),
+                    .init("succeeded", .bool(self.outcomes[index] == .succeeded)),
+                ]
             )
+            guard let sealed = self.sealedElements?[index] else {
+                return .record(item)
+            }
+            return .record(CELRecord(item.typeName, source: FieldsWithSealedCopy(item, sealed: .init("value", sealed))))
         }
         return completion
     }

@@ -224,7 +224,7 @@ struct SequenceMachine: Hashable, Sendable {
         let record = StepRecord(of: step.state.step, completion, isSingle: step.isRequest, declared: declared)
         context.scopes[last].keep(record, isFirst: self.visits[step.id.index] == 1)
         for entry in completion.values.entries {
-            context.scopes[last].variables.set(entry.name, to: entry.value)
+            context.scopes[last].variables.set(entry.name, to: entry.value, sealed: entry.sealed)
         }
     }
 }

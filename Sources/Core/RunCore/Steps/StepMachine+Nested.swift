@@ -138,7 +138,10 @@ extension StepMachine {
         guard case .list(let elements) = context.evaluate(action.elements) else {
             return StepCompletion(.refused, reason: context.undetermined("the elements '\(action.elements.text)'"))
         }
-        var loop = LoopMachine(elements: elements)
+        var loop = LoopMachine(
+            elements: elements,
+            sealed: context.sealedValue(of: action.elements.cel, plain: .list(elements))
+        )
         let completion = loop.begin(self, &context)
         self.phase = .looping(CopyOnWriteBox(loop))
         return completion

@@ -157,7 +157,8 @@ extension StepMachine {
     func set(_ values: [NamedExpression], _ context: RunContext) -> StepCompletion {
         var completion = StepCompletion(.succeeded)
         for named in values {
-            completion.values.set(named.name, to: context.evaluate(named.value))
+            let value = context.evaluate(named.value)
+            completion.values.set(named.name, to: value, sealed: context.sealedValue(of: named.value.cel, plain: value))
         }
         return completion
     }

@@ -121,6 +121,10 @@ package struct Node: Hashable, Sendable, Codable {
     /// The ports by name, such as `client`, `broker` and `admin`.
     package var ports: [String: Int]
     package var labels: [String: String]
+    /// The labels in which the configuration has a secret, as opposed to discovered text that looks like a reference.
+    ///
+    /// It is `nil` if no label contains a reference, and in runs of version 0.1.0, which kept no such discovered label.
+    package var secretLabels: [String]?
     package var dataDir: String?
     package var logDir: String?
     package var ssh: SSHAccess?
@@ -146,6 +150,11 @@ package struct Node: Hashable, Sendable, Codable {
         self.services = []
     }
 
+    /// Whether the references in a label are from the configuration.
+    package func isSecretLabel(_ name: String) -> Bool {
+        self.secretLabels?.contains(name) ?? true
+    }
+
     /// Resolves a port name such as `client` or `broker`, or a number such as `2181`.
     package func port(named name: String) -> Int? {
         self.ports[name] ?? Int(name)
@@ -161,6 +170,7 @@ package struct Node: Hashable, Sendable, Codable {
         case isVoter = "isVoter"
         case ports = "ports"
         case labels = "labels"
+        case secretLabels = "secretLabels"
         case dataDir = "dataFolder"
         case logDir = "logFolder"
         case ssh = "ssh"

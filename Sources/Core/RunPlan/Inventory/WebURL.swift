@@ -63,6 +63,13 @@ package struct WebURL: Hashable, Sendable {
         return self.bracketed(value)
     }
 
+    /// Whether a value has escapes, all of them valid, and no delimiter that an encoder would have replaced.
+    package static func isEncoded(_ value: String, keeping kept: String) -> Bool {
+        let escapes = value.split(separator: "%", omittingEmptySubsequences: false).dropFirst()
+        return !escapes.isEmpty && escapes.allSatisfy { $0.prefix(2).count { $0.isASCII && $0.isHexDigit } == 2 }
+            && !value.contains { $0.isWhitespace || "#&/?".contains($0) && !kept.contains($0) }
+    }
+
     /// Whether the text is an IPv6 address without brackets, with or without a zone.
     package static func isIPv6(_ text: String) -> Bool {
         let address = text.prefix { $0 != "%" }

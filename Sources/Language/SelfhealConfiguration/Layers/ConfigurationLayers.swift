@@ -52,12 +52,12 @@ struct ConfigurationLayers {
     /// Merges all layers without expanding references, or returns `nil` if they cannot be merged.
     mutating func assemble(_ main: YAMLDocument) -> YAMLNode? {
         self.sought.append(main.file.path)
-        self.files.append(SecretKeyNames.masking(main))
+        self.files.append(MaskedSource.masking(main))
         if let diagnostic = Diagnostic.ansibleInventory(main) {
             self.sink.report(diagnostic)
             return nil
         }
-        self.syntax += SecretKeyNames.diagnostics(of: main)
+        self.syntax += MaskedSource.diagnostics(of: main)
         guard let root = main.root else {
             return nil
         }
@@ -214,10 +214,10 @@ struct ConfigurationLayers {
         return self.sources.read(path).map { bytes in
             let document = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration)
             if !self.files.contains(where: { $0.path == path }) {
-                self.files.append(SecretKeyNames.masking(document))
+                self.files.append(MaskedSource.masking(document))
             }
             self.directories.others[path] = LocalDirectories.directory(of: path)
-            self.syntax += SecretKeyNames.diagnostics(of: document)
+            self.syntax += MaskedSource.diagnostics(of: document)
             return document.root.flatMap { self.mapping($0, "'\(path)'") }
         }
     }

@@ -73,7 +73,8 @@ private struct EffectiveReading {
         self.files = Dictionary(loaded.files.map { ($0.path, $0) }) { first, _ in first }
         self.expanded = loaded.expanded
         self.broken = loaded.broken
-        self.secretSpans = loaded.secretSpans
+        let found = loaded.tree.map { Array(SecretSpans(in: $0, expanded: loaded.expanded).parts.keys) }
+        self.secretSpans = loaded.secretSpans.union(found ?? [])
     }
 
     func value(_ node: YAMLNode, at path: [String]) -> EffectiveConfiguration.Value {
@@ -93,7 +94,7 @@ private struct EffectiveReading {
             if origin.isMissing {
                 return .scalar(.string(origin.reference ?? ""), origin)
             }
-            let isMasked = self.secretSpans.contains(scalar.span) || self.isSecret(scalar, origin, at: path)
+            let isMasked = self.secretSpans.contains(scalar.span) || self.hasSecretOrigin(scalar, origin)
             let isPhoneNumber = scalar.text.hasPrefix("+") && ["notifications", "people"].contains(path.first)
             let shown = isPhoneNumber ? .string(scalar.text) : scalar.resolved.json
             return .scalar(isMasked ? .string(EffectiveConfiguration.mask) : shown, origin)
@@ -125,19 +126,15 @@ private struct EffectiveReading {
 
     // MARK: Secrets
 
-    /// Whether to mask a value.
+    /// Whether the source of a value suggests a secret.
     ///
     /// It errs towards masking, because the value can be looked up at its origin.
-    private func isSecret(
-        _ scalar: YAMLScalar,
-        _ origin: EffectiveConfiguration.Origin,
-        at path: [String]
-    ) -> Bool {
+    private func hasSecretOrigin(_ scalar: YAMLScalar, _ origin: EffectiveConfiguration.Origin) -> Bool {
         if let reference = origin.reference, reference.contains("${file:") || reference.contains("${vault:") {
             return true
         }
         if let reference = origin.reference, reference.contains("${consul:"),
-            reference.split(separator: ", ").contains(where: { SecretFinder.isLikelySecret(name: String($0)) })
+            reference.split(separator: ", ").contains(where: { SecretNames.isLikelySecret(String($0)) })
         {
             return true
         }
@@ -148,12 +145,7 @@ private struct EffectiveReading {
         {
             return true
         }
-        let isName = scalar.text.hasPrefix("${") && scalar.text.hasSuffix("}") && origin.reference == nil
-        // A variable's name is not secret.
-        guard !isName, !scalar.text.isEmpty else {
-            return false
-        }
-        return SecretKeyNames.hides(scalar.text, at: path)
+        return false
     }
 }
 

@@ -38,6 +38,8 @@ struct EnvironmentExpansion {
     private(set) var variables: Set<String> = []
     /// The variables that hold a password, a token or a passphrase, and are read only when it is needed.
     private(set) var keptVariables: Set<String> = []
+    /// The locations of the secrets that are read only when they are needed.
+    private(set) var keptSources: Set<SecretSource> = []
     /// The scalars whose text came from the environment, at least in part.
     private(set) var expanded: Set<SourceSpan> = []
     /// The replaced references of each scalar, in order.
@@ -46,15 +48,13 @@ struct EnvironmentExpansion {
     private(set) var broken: Set<SourceSpan> = []
     /// The variables that the environment does not have, and the files that cannot be read, by the scalar that names them.
     private(set) var missing: [SourceSpan: [String]] = [:]
-    /// The contents of secret files, with their references, by the scalar that names them.
+    /// The values of secret files and variables, with their references, by the scalar that names them.
     private var secrets: [SourceSpan: [(text: String, reference: String)]] = [:]
 
     /// The minimum length of a secret to mask.
     ///
     /// A shorter one would match unrelated words.
     private static let minSecretBytes = 4
-    /// The maximum size of a secret file.
-    private static let secretLimit = 64 << 10
 
     init(_ sources: ConfigurationSources, directories: LocalDirectories, external: ExternalAccess) {
         self.external = external
@@ -95,7 +95,7 @@ struct EnvironmentExpansion {
         return root
     }
 
-    /// Replaces a secret file's content in a diagnostic with its reference, because a secret under the wrong key is
+    /// Replaces a secret's value in a diagnostic with its reference, because a secret under the wrong key is
     /// still secret.
     func masking(_ diagnostic: Diagnostic) -> Diagnostic {
         var covered = diagnostic
@@ -219,6 +219,9 @@ struct EnvironmentExpansion {
             self.diagnostics.append(.missingVariable(name, at: place()))
             return nil
         }
+        if SecretNames.isLikelySecret(name) {
+            self.secrets[scalar, default: []].append((value, "${\(name)}"))
+        }
         return value
     }
 
@@ -229,6 +232,13 @@ struct EnvironmentExpansion {
         }
         let name = String(scalar.text.dropFirst(2).dropLast())
         self.keptVariables.insert(name)
+        if name.hasPrefix("file:") {
+            self.keptSources.insert(
+                .file(self.directories.resolve(Spanned(String(name.dropFirst(5)), at: scalar.span)))
+            )
+        } else if let source = SecretSource(reference: scalar.text) {
+            self.keptSources.insert(source)
+        }
         if !ExternalKey.isIntended(by: name) {
             self.variables.insert(name)
         } else if self.externalKey(name, isKept: true, at: scalar.span) == nil {
@@ -261,10 +271,10 @@ struct EnvironmentExpansion {
         let problem: String
         switch self.external.read(key) {
         case .failure(let unreadable): problem = unreadable.reason
-        case .success(let text) where text.utf8.count > Self.secretLimit:
-            problem = "it is larger than \(Self.secretLimit >> 10) KiB"
+        case .success(let text) where text.utf8.count > SecretFile.limit:
+            problem = "it is larger than \(SecretFile.limit >> 10) KiB"
         case .success(let text):
-            if key.section == "vault" || SecretFinder.isLikelySecret(name: name) {
+            if key.section == "vault" || SecretNames.isLikelySecret(name) {
                 self.secrets[scalar, default: []].append((text, "${\(name)}"))
             }
             return text
@@ -287,17 +297,16 @@ struct EnvironmentExpansion {
         let problem: String
         switch self.read(path) {
         case .failure(let unreadable): problem = unreadable.reason
-        case .success(let bytes) where bytes.count > Self.secretLimit:
-            problem = "it is larger than \(Self.secretLimit >> 10) KiB"
         case .success(let bytes):
-            let line = bytes.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
-            if line.isEmpty {
+            do throws(SecretFile.Problem) {
+                let text = try SecretFile.text(of: bytes, .firstLine)
+                if !text.isEmpty {
+                    self.secrets[scalar, default: []].append((text, "${file:\(name)}"))
+                    return text
+                }
                 problem = "its first line is empty"
-            } else if let text = String(validating: line, as: UTF8.self) {
-                self.secrets[scalar, default: []].append((text, "${file:\(name)}"))
-                return text
-            } else {
-                problem = "it is not UTF-8"
+            } catch {
+                problem = error.reason
             }
         }
         self.missing[scalar, default: []].append("file:\(path)")

@@ -33,7 +33,7 @@ struct SettingArguments {
         }
         let before = sink.diagnostics.count
         self.layers = lines.indices.compactMap { Self.layer(file.utf8Range(ofLine: $0 + 1), of: file, sink) }
-        self.file = SecretKeyNames.masking(file, with: self.layers, isBroken: sink.diagnostics.count > before)
+        self.file = MaskedSource.masking(file, with: self.layers, isBroken: sink.diagnostics.count > before)
     }
 
     private static func layer(_ line: Range<Int>, of file: SourceFile, _ sink: DiagnosticSink) -> YAMLNode? {
@@ -52,7 +52,7 @@ struct SettingArguments {
         )
         if file.utf8[start..<line.upperBound].contains(where: { $0 != UInt8(ascii: " ") }) {
             let document = YAMLDocument.parse(path: file.path, bytes: text)
-            for diagnostic in SecretKeyNames.diagnostics(of: document, in: file) {
+            for diagnostic in MaskedSource.diagnostics(of: document, in: file) {
                 sink.report(diagnostic)
             }
             guard let root = document.root else {

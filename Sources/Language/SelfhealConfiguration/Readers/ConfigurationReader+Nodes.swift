@@ -123,7 +123,7 @@ extension ConfigurationReader {
         placed.node.isVoter = reader.flag("voter")
         placed.node.dataDir = self.remoteDirectory("data_dir", &reader)
         placed.node.logDir = self.remoteDirectory("log_dir", &reader)
-        placed.node.labels = self.labels(&reader)
+        self.readLabels(&reader, into: &placed.node)
         placed.node.services =
             reader.named("services", "a mapping of services to commands")?.compactMap(self.service) ?? []
         self.readPorts(&reader, list, of: &placed)
@@ -174,12 +174,13 @@ extension ConfigurationReader {
         return text.value
     }
 
-    private func labels(_ reader: inout MappingReader) -> [String: String] {
-        var labels: [String: String] = [:]
+    private func readLabels(_ reader: inout MappingReader, into node: inout Node) {
+        var secret: [String] = []
         for (name, value) in reader.named("labels", "a mapping of names to strings") ?? [] {
-            labels[name.value] = reader.text(value, name.value)?.value
+            node.labels[name.value] = reader.text(value, name.value)?.value
+            if let scalar = value.scalar, self.secretSpans.contains(scalar.span) { secret.append(name.value) }
         }
-        return labels
+        node.secretLabels = node.labels.values.contains { ReferenceText.occurs(in: $0) } ? secret.sorted() : nil
     }
 
     private func readPorts(_ reader: inout MappingReader, _ list: NodeList, of placed: inout PlacedNode) {

@@ -20,6 +20,8 @@ struct ConfigurationReader {
     let discoveryRequests = DiscoveryRequests()
     /// Whether the configuration has the section `vault`.
     var hasVault = false
+    /// The scalars in which a secret was replaced by a reference.
+    var secretSpans: Set<SourceSpan> = []
     /// The nodes' requested jump hosts, collected until all hosts are known.
     let wanted = JumpRequests()
     let knownNodes = KnownNodes()

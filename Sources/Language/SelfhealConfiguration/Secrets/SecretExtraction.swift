@@ -62,7 +62,7 @@ struct SecretExtraction {
                     owners: path.owners + [owner?.scalar.map { self.outline(of: $0, without: []) } ?? ""]
                 )
                 let option = index > 0 ? elements[index - 1].scalar?.text : nil
-                let isSecret = Self.isSecret(element.scalar?.text ?? "", after: option ?? "")
+                let isSecret = SecretNames.isSecret(element.scalar?.text ?? "", after: option ?? "")
                 return self.extract(from: element, at: inner, isSecret: isSecret)
             }
             node.kind = .sequence(extracted)
@@ -70,14 +70,8 @@ struct SecretExtraction {
         return node
     }
 
-    /// Whether a word of a command is the secret of the option before it: `--password WORD`, or curl's `-u USER:PASSWORD`.
-    private static func isSecret(_ word: String, after option: String) -> Bool {
-        if option == "-u" || option == "--user" { return word.contains(":") }
-        return option.hasPrefix("-") && !option.contains("=") && !word.hasPrefix("-")
-            && SecretFinder.isSecret(name: option)
-    }
-
-    private func ranges(in scalar: YAMLScalar, at keys: [String], isSecret: Bool) -> [Range<Int>] {
+    /// Returns the secret ranges of a value, or `nil` if runs do not store the value.
+    private func ranges(in scalar: YAMLScalar, at keys: [String], isSecret: Bool) -> [Range<Int>]? {
         guard let section = keys.first, let key = keys.last else {
             return []
         }
@@ -102,19 +96,42 @@ struct SecretExtraction {
             return ["url", "path", "command"].contains(key) ? finder.ranges(key: key, isSecret: isSecret) : []
         }
         if section == "endpoints", keys.dropFirst().first == "headers" {
-            return finder.ranges(key: key, isSecret: SecretFinder.isLikelySecret(name: key))
+            return finder.ranges(key: key, isSecret: SecretNames.isLikelySecret(key))
         }
         let isStored =
             ["settings", "defaults", "fixed_parameters", "services"].contains(section) || inNode == "labels"
             || inNode == "services"
             || keys == ["kubernetes", "url"] || keys == ["endpoints", "proxy"]
-        return isStored ? finder.ranges(key: key, isSecret: isSecret) : []
+        if isStored {
+            return finder.ranges(key: key, isSecret: isSecret)
+        }
+        // The hosts and names of nodes are never secret.
+        return section == "cluster" ? [] : nil
+    }
+
+    /// Keeps the secrets of a value that stays in the configuration, so that a command's output cannot show them.
+    private mutating func keepSecrets(of scalar: YAMLScalar, at keys: [String], isSecret: Bool) {
+        let substitutions = self.substitutions[scalar.span] ?? []
+        guard let key = keys.last, !substitutions.isEmpty || !SecretFinder.hasReference(scalar.text) else {
+            return
+        }
+        let isCredential =
+            keys.first == "notifications" && ["url", "pagerduty"].contains(key) && !substitutions.isEmpty
+        let finder = SecretFinder(scalar.text, substitutions: substitutions, known: self.secretVariables)
+        let bytes = Array(scalar.text.utf8)
+        for range in finder.ranges(key: key, isSecret: isSecret || isCredential) {
+            self.secrets.unreferenced.insert(Secret(String(decoding: bytes[range], as: UTF8.self)))
+            self.spans.insert(scalar.span)
+        }
     }
 
     private mutating func extract(from scalar: YAMLScalar, at path: Path, isSecret: Bool) -> YAMLScalar {
-        let ranges = self.ranges(in: scalar, at: path.keys, isSecret: isSecret)
+        let stored = self.ranges(in: scalar, at: path.keys, isSecret: isSecret)
         // `null` is the absence of a value.
-        guard !ranges.isEmpty, scalar.resolved != .null else {
+        if stored == nil, scalar.resolved != .null {
+            self.keepSecrets(of: scalar, at: path.keys, isSecret: isSecret)
+        }
+        guard let ranges = stored, !ranges.isEmpty, scalar.resolved != .null else {
             return scalar
         }
         let bytes = Array(scalar.text.utf8)

@@ -5,22 +5,8 @@ import RunPlan
 
 /// Finds the passwords, tokens and keys in one value of the configuration.
 ///
-/// ``SecretKeyNames`` masks whole values for display and may mask too much. This finds exact ranges, because the rest of
-/// the value, such as the host of a URL, is stored with the run.
+/// It finds exact ranges, because the rest of the value, such as the host of a URL, is stored with the run.
 struct SecretFinder {
-    private static let secretEndings = [
-        "password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "credentials", "authorization",
-        "apikey", "accesskey", "secretkey", "privatekey", "routingkey", "signingkey", "integrationkey", "licensekey",
-        "authkey", "jaas", "jaasconfig", "jwt", "cookie", "bearer", "webhook", "webhookurl", "authheader",
-    ]
-    /// Last words that mean a secret only in a query, in a header, or for a value from the environment.
-    private static let likelyWords: Set<String> = ["key", "auth", "sig", "signature", "hook", "login", "session"]
-    /// Last words of names whose values are not secret, as in `password_file`.
-    private static let plainWords: Set<String> = [
-        "host", "hostname", "address", "port", "name", "user", "username", "id", "file", "path", "dir", "url", "env",
-        "namespace", "version", "ttl", "timeout", "limit", "count", "size", "seconds", "ms", "days", "type",
-    ]
-
     /// The text, with `0` for each byte of a `${{ … }}` expression.
     private let bytes: [UInt8]
     /// The variables that are secret whatever their names.
@@ -28,11 +14,21 @@ struct SecretFinder {
     private let expressions: [Range<Int>]
     private let substitutions: [EnvironmentExpansion.Substitution]
 
-    init(_ text: String, substitutions: [EnvironmentExpansion.Substitution], known: Set<String>) {
+    /// Creates a finder for a value as it is written, whose `${…}` references are not secret.
+    init(written text: String) {
+        self.init(text, substitutions: [], known: [], delimiters: ("${", "}"))
+    }
+
+    init(
+        _ text: String,
+        substitutions: [EnvironmentExpansion.Substitution],
+        known: Set<String>,
+        delimiters: (opening: String, closing: String) = ("${{", "}}")
+    ) {
         var bytes = Array(text.utf8)
         var expressions: [Range<Int>] = []
-        while let start = bytes.firstRange(of: "${{".utf8),
-            let end = bytes[start.upperBound...].firstRange(of: "}}".utf8)
+        while let start = bytes.firstRange(of: delimiters.opening.utf8),
+            let end = bytes[start.upperBound...].firstRange(of: delimiters.closing.utf8)
         {
             let range = start.lowerBound..<end.upperBound
             expressions.append(range)
@@ -44,34 +40,16 @@ struct SecretFinder {
         self.known = known
     }
 
-    // MARK: Names
-
-    /// Whether a value of this name is a secret, as for `api_token`, `PGPASSWORD` or `--client-secret`.
-    static func isSecret(name: String) -> Bool {
-        let words = self.words(of: name)
-        let joined = words.joined()
-        return ["pass", "pw"].contains(words.last ?? "") || self.secretEndings.contains { joined.hasSuffix($0) }
-    }
-
-    /// Also accepts ambiguous names, such as `key` and `TOKEN_PROD`.
-    static func isLikelySecret(name: String) -> Bool {
-        let words = self.words(of: name)
-        guard let last = words.last else {
-            return false
-        }
-        return self.isSecret(name: name) || self.likelyWords.contains(last)
-            || !self.plainWords.contains(last) && words.contains { self.isSecret(name: $0) }
-    }
-
-    private static func words(of name: String) -> [String] {
-        name.lowercased().split { !$0.isLetter }.map(String.init)
+    /// Whether a value as it is written has a reference; an unclosed `${` is part of a literal password.
+    static func hasReference(_ text: String) -> Bool {
+        !SecretFinder(written: text).expressions.isEmpty
     }
 
     // MARK: Ranges
 
     /// The ranges that came from variables with the name of a secret.
     private var secretVariables: [Range<Int>] {
-        self.substitutions.filter { self.known.contains($0.name) || Self.isLikelySecret(name: $0.name) }.map {
+        self.substitutions.filter { self.known.contains($0.name) || SecretNames.isLikelySecret($0.name) }.map {
             self.withoutOrigin($0.range)
         }
         .filter { range in !range.isEmpty && !self.origins.contains { $0.host.overlaps(range) } }
@@ -93,14 +71,14 @@ struct SecretFinder {
     /// All secret ranges of a value that has this key, in order and disjoint.
     func ranges(key: String, isSecret: Bool, adding known: [Range<Int>] = []) -> [Range<Int>] {
         var literal = self.userInfos + self.assignments + self.webhookPaths
-        let isNamed = Self.isSecret(name: key) || !self.substitutions.isEmpty && Self.isLikelySecret(name: key)
+        let isNamed = SecretNames.isSecret(key) || !self.substitutions.isEmpty && SecretNames.isLikelySecret(key)
         if isSecret || isNamed, !["true", "false"].contains(self.text(self.bytes.indices)) {
             literal.append(self.withoutOrigin(self.withoutAuthScheme(self.bytes.indices)))
         }
         var ranges = known + self.secretVariables + literal.flatMap(self.outsideExpressions)
         // `${file:…}` is meant for secrets, unless it gives a host or the key says otherwise. A value from Vault is
         // secret under any key.
-        let hasPlainKey = key != "url" && key != "path" && Self.plainWords.contains(Self.words(of: key).last ?? "")
+        let hasPlainKey = key != "url" && key != "path" && SecretNames.isPlain(key)
         for file in self.substitutions where file.isFile && !hasPlainKey || file.isFromVault {
             let range = self.withoutOrigin(file.range)
             if !self.origins.contains(where: { $0.host.overlaps(range) }) { ranges.append(range) }
@@ -173,12 +151,12 @@ struct SecretFinder {
             var start = index + 1
             switch separator {
             case UInt8(ascii: "="):
-                guard isInQuery ? Self.isLikelySecret(name: name) : Self.isSecret(name: name) else { return nil }
+                guard isInQuery ? SecretNames.isLikelySecret(name) : SecretNames.isSecret(name) else { return nil }
             case UInt8(ascii: ":"):
-                guard self.bytes[start...].first == UInt8(ascii: " "), Self.isSecret(name: name) else { return nil }
+                guard self.bytes[start...].first == UInt8(ascii: " "), SecretNames.isSecret(name) else { return nil }
                 start = self.withoutAuthScheme(start + 1..<self.bytes.count).lowerBound
             default:
-                guard name == "Bearer" || name.hasPrefix("-") && Self.isSecret(name: name) else { return nil }
+                guard name == "Bearer" || name.hasPrefix("-") && SecretNames.isSecret(name) else { return nil }
             }
             guard let first = self.bytes[start...].first else {
                 return nil

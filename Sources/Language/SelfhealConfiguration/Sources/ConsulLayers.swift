@@ -41,8 +41,8 @@ struct ConsulLayers {
 
     private mutating func parse(_ text: String, named name: String) -> YAMLNode? {
         let document = YAMLDocument.parse(path: name, bytes: Array(text.utf8), features: .configuration)
-        self.files.append(SecretKeyNames.masking(document))
-        for diagnostic in SecretKeyNames.diagnostics(of: document) {
+        self.files.append(MaskedSource.masking(document))
+        for diagnostic in MaskedSource.diagnostics(of: document) {
             self.sink.report(diagnostic)
         }
         guard let root = document.root,

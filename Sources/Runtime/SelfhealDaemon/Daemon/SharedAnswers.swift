@@ -61,7 +61,7 @@ extension NodeMonitor {
     /// Probes are not shared if vantage nodes are configured.
     fileprivate func mayShare(with monitors: [NodeMonitor], in inventory: Inventory) -> Bool {
         // Only the probe runner can resolve a secret in the health rule.
-        guard self.healthy?.text.contains(ConfiguredSecrets.referencePrefix) != true else {
+        guard !ReferenceText.occurs(in: self.healthy?.text ?? "") else {
             return false
         }
         return switch self.probe {

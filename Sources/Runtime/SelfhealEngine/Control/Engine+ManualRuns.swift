@@ -3,6 +3,7 @@
 
 package import ControlAPI
 import RunCore
+import RunExecutor
 package import RunPlan
 import RunReports
 import RunVocabulary
@@ -126,7 +127,7 @@ extension Engine {
             throw ControlFailure(.invalid, Self.list(mismatches.map(\.message)))
         }
         do {
-            _ = try await SecretReader.read(order.secrets ?? [:])
+            _ = try await RunSecrets.parameters(of: binding)
             if !order.isAnyway,
                 let left = try await self.leftInDoubt(by: order.plan.runbook, inCluster: binding.inventory.home).first
             {

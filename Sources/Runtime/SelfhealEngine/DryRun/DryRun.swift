@@ -7,6 +7,7 @@ import LiveProbes
 import Monitoring
 import Probes
 import RunCore
+import RunExecutor
 package import RunPlan
 import RunPorts
 import RunReports
@@ -56,7 +57,7 @@ package struct DryRun {
             client: client,
             transfer: transfer,
             requests: requests,
-            secrets: self.configuration.secrets.limited(to: self.binding)
+            secrets: self.configuration.secrets
         )
         let clock = SystemWallClock()
         var machine = RunMachine(binding: self.binding)
@@ -69,8 +70,9 @@ package struct DryRun {
             queries: CurlRequestRunner(
                 transfer: transfer,
                 inventory: self.binding.inventory,
-                secrets: self.configuration.secrets.limited(to: self.binding)
-            )
+                secrets: self.configuration.secrets
+            ),
+            secrets: RunSecrets(of: self.binding, parameters: [:], configured: self.configuration.secrets)
         )
         for _ in 0..<Self.eventLimit where walk.end == nil {
             guard !inbox.isEmpty else {
@@ -132,6 +134,7 @@ package struct DryRun {
         var timeline: Timeline
         var guardRails: DryRunGuardRails
         let queries: CurlRequestRunner
+        let secrets: RunSecrets
     }
 
     private func follow(
@@ -150,17 +153,22 @@ package struct DryRun {
                 return nil
             }
             let reports = await probeRunner.probe(order, in: self.binding.inventory)
-            return [.probed(request, reports: reports, at: clock.now)]
+            return [.probed(request, reports: walk.secrets.mask(reports), at: clock.now)]
         case .observe(let request, let nodes):
             guard !walk.didAct else {
                 walk.end = "stopped here: the run would now probe the effect of its commands"
                 return nil
             }
             let reports = await probeRunner.observe(nodes, in: self.binding.inventory)
-            return [.observed(request, reports: reports, at: clock.now)]
+            return [.observed(request, reports: walk.secrets.mask(reports), at: clock.now)]
         case .act(let act) where act.isQuery && !walk.didAct:
             let began = RunEvent.began(act.effect, at: clock.now)
-            let report = await walk.queries.send(act)
+            let report: CommandReport
+            do {
+                report = walk.secrets.mask(response: await walk.queries.send(try walk.secrets.reveal(act)))
+            } catch {
+                report = CommandReport(.notSent(reason: error.message))
+            }
             return [began, .ended(act.effect, report, at: clock.now)]
         case .act(let act):
             let place = act.target?.text ?? "this machine"
