@@ -150,11 +150,12 @@ extension IntegrationTests {
                 cluster: { nodes: [{ discover: { file_sd: targets.json }, roles: [db], labels: { token: "${DB_PASSWORD}" } }] }
                 settings: { db_password: "${DB_PASSWORD}" }
                 defaults: { send: { configured: "${DB_PASSWORD}" } }
+                fixed_parameters: { inner: { fixed: "${DB_PASSWORD}" } }
                 """,
                 "inner.yaml": """
                 runbook: inner
-                parameters: { value: { type: string } }
-                steps: [{ id: send, \(request("called", "${{ parameters.value }}")) }]
+                parameters: { value: { type: string }, fixed: { type: string, default: "" } }
+                steps: [{ id: send, \(request("called", "${{ parameters.value }} ${{ parameters.fixed }}")) }]
                 """,
                 "send.yaml": """
                 runbook: send
@@ -184,7 +185,7 @@ extension IntegrationTests {
             for (index, value) in values.enumerated() {
                 #expect(sent["\(index)"] == [value.sent], "\(value.template)")
             }
-            #expect(sent["called"] == ["\(password) \(reference)"])
+            #expect(sent["called"] == ["\(password) \(reference) \(password)"])
             #expect(sent["each"] == [password, reference])
         }
     }

@@ -123,7 +123,7 @@ extension CELValue {
     }
 
     /// A value from the configuration with its references sealed.
-    fileprivate var sealed: CELValue {
+    var sealed: CELValue {
         if case .string(let text) = self { .string(ReferenceText.sealed(text)) } else { self }
     }
 

@@ -50,7 +50,7 @@ struct Scope: Hashable, Sendable {
 /// The values that a called runbook sees instead of the run's own.
 struct Frame: Hashable, Sendable {
     var parameters: [String: CELValue]
-    /// The arguments that contain references, with those of the configuration sealed.
+    /// The parameters that may contain references, with those of the configuration sealed.
     var sealedParameters: [String: CELValue] = [:]
     var settings: [PlanSetting] = []
     /// Maps each of its secret parameters to one of the run's secrets.

@@ -170,7 +170,9 @@ extension Frame {
                 self.parameters[parameter.name] = .secret(parameter.name)
             } else {
                 self.parameters[parameter.name] = argument.map(value) ?? parameter.defaultValue?.value
-                if let argument, let plain = self.parameters[parameter.name] {
+                if argument == nil || parameter.isFixed == true {
+                    self.sealedParameters[parameter.name] = parameter.defaultValue?.value.sealed
+                } else if let argument, let plain = self.parameters[parameter.name] {
                     self.sealedParameters[parameter.name] = context.sealedValue(of: argument.cel, plain: plain)
                 }
             }

@@ -72,6 +72,9 @@ package struct ConfiguredSecrets: Hashable, Sendable {
         let services = inventory.services + inventory.nodes.flatMap(\.services)
         var texts = plan.allSettings.map(\.setting.value.text)
         texts += plan.parameters.compactMap { $0.defaultValue?.text }
+        for case .call(let action) in plan.regions.flatMap(\.states).map(\.action) {
+            texts += action.parameters.compactMap { $0.defaultValue?.text }
+        }
         texts += inventory.nodes.flatMap { node in node.labels.filter { node.isSecretLabel($0.key) }.values }
         texts += services.flatMap { Array($0.commands.values.joined()) }
         var used: [Secret<String>] = []
