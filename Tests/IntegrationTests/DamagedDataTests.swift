@@ -10,7 +10,7 @@ import Testing
     private let project: Project
     private let ssh: TestServer
     private let web: ScriptedServer
-    private let list = (1...9_000).map { "/srv/data/segment-\($0).log\n" }.joined()
+    private let list = (1...12_000).map { "/srv/data/segment-\($0).log\n" }.joined()
 
     init() throws {
         self.project = try Project([:])
@@ -74,6 +74,7 @@ import Testing
         #expect(self.read("received") == nil)
         #expect(self.read("notices")?.contains("false (incomplete output)") == true)
         let whole = try await self.run(Self.handOver("steps.read.\(field)", from: source, keys: ", max_output: 1MiB"))
+        #expect(whole.complaint.ranges(of: "/srv/data/").count < 12_000)
         #expect(whole.status == 0 && self.read("received") == self.list, "\(whole.complaint.suffix(2_000))")
     }
 
@@ -84,10 +85,11 @@ import Testing
         #expect(self.read("received") == "fine\n")
     }
 
-    @Test func `the output of a command that timed out reaches no command`() async throws {
+    @Test(arguments: ["sleep 60", "kill -9 $$"])
+    func `the output of a command that did not finish reaches no command`(end: String) async throws {
         let text = "steps.read.results[0].stdout"
         defer { self.web.stop() }
-        let source = "run: { targets: web, script: 'printf /srv; sleep 60', effect: reads }"
+        let source = "run: { targets: web, script: 'printf /srv; \(end)', effect: reads }"
         let outcome = try await self.run(Self.handOver(text, from: source, keys: ", timeout: 1s, if_failed: show"))
         #expect(outcome.complaint.contains("is incomplete") && self.read("received") == nil, "\(outcome)")
     }

@@ -23,8 +23,9 @@ extension RunDriver.Dependencies {
             return self.secrets.mask(response: await self.requests.send(revealed)).bounded(to: act.outputLimit)
         }
         let mask = self.secrets.streamMask()
+        let live = LiveOutput()
         @Sendable func show(_ text: String, isError: Bool) {
-            if !text.isEmpty {
+            if let text = live.admit(text) {
                 onOutput(CommandOutput(effect: act.effect, isError: isError, text: text))
             }
         }

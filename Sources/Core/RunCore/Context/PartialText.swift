@@ -61,6 +61,8 @@ extension CommandReport {
             return "\(subject()) was not kept on the host, because it may have held a secret"
         }
         switch self.ending {
+        // A shell reports a signal as 128 plus its number. No HTTP status is in this range.
+        case .exited(129...192): return "\(subject()) is incomplete, because it was killed by a signal"
         case .exited, .notSent: return nil
         case .signalled, .timedOut, .stopped, .inDoubt:
             return "\(subject()) is incomplete, because it was not seen to end"
