@@ -48,7 +48,10 @@ import Testing
         #expect(try self.code { $0.words.append(longest) } == nil)
         #expect(try self.code { $0.words += Array(repeating: longest, count: 9) } == .tooLarge)
         #expect(try self.code { $0.workingDirectory = "tmp" } == .malformedName)
-        #expect(try self.code { $0.standardInput = Array(repeating: 0, count: 1_048_577) } == .tooLarge)
+        #expect(
+            try self.code { $0.standardInput = Array(repeating: 0, count: ReceiptCommand.Limits.standardInput + 1) }
+                == .tooLarge
+        )
     }
 
     @Test(arguments: ["", "1A", "A-B", "A=B", "é", "A B"])

@@ -63,7 +63,7 @@ import Testing
             )
         }
 
-        // A restore freezes, and so does a database with another identity.
+        // A restored store is frozen.
         let daemon = try fixture.start(
             ["serve", "\(fixture.fixtures)/runbooks/alerted.yaml", "--format", "json"] + options,
             environment: environment
@@ -77,7 +77,13 @@ import Testing
             environment: environment
         ).end()
         #expect(vote.status == 0, "\(vote)")
-        try await waitUntil("the run's command") { fixture.ledger == "change\n" }
+        if origin == .backup {
+            // The command may have run after the backup was made.
+            try await daemon.writes("Run \(run) needs an operator")
+            #expect(fixture.ledger == "")
+        } else {
+            try await waitUntil("the run's command") { fixture.ledger == "change\n" }
+        }
         try await waitUntil("the queued notice") { notices.withLock { $0.contains { $0.contains("truncatedAlerts") } } }
 
         let released = try fixture.reportedText("audit.jsonl").split(separator: "\n").dropLast()

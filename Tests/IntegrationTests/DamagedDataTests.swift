@@ -78,6 +78,17 @@ import Testing
         #expect(whole.status == 0 && self.read("received") == self.list, "\(whole.complaint.suffix(2_000))")
     }
 
+    @Test(arguments: ["17MiB", "4MB", "0"]) func `an invalid max_output is refused with the range`(
+        size: String
+    ) async throws {
+        defer { self.web.stop() }
+        let outcome = try await self.run("steps: [{ id: a, request: { url: 'URL' }, max_output: \(size) }]")
+        #expect(
+            outcome.complaint.contains("cannot be '\(size)'") && outcome.complaint.contains("1KiB to 16MiB"),
+            "\(outcome)"
+        )
+    }
+
     @Test func `a whole stream is known although the other one was cut`() async throws {
         defer { self.web.stop() }
         let source = "run: { targets: web, script: 'echo fine; cat DIR/list >&2', effect: reads }"

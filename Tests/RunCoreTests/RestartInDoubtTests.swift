@@ -35,6 +35,7 @@ import Testing
         }
         #expect(run.finish == nil && run.acts.count == 1)
         #expect(run.machine.doubts.first?.reason.contains("may also have held before the restart") == true)
+        #expect("\(run.notes.suffix(1))".contains("selfheal settle r1 a --target zk1 --happened"))
     }
 
     @Test func `a check that fails and then passes confirms it`() throws {

@@ -33,6 +33,7 @@ import Testing
         ("http://h/x?$V=1", "a=1&b", "http://h/x?a%3D1%26b=1"),
         ("http://h/topics/$V/delete", "a/b?c#d", "http://h/topics/a%2Fb%3Fc%23d/delete"),
         ("http://h/topics/$V", "a%2Fb", "http://h/topics/a%2Fb"),
+        ("http://h/kv/${{ settings.s }}", "", "http://h/kv/"), ("http://h/x$V?a=$V", "", "http://h/x?a="),
         ("http://h/$V", "api/status", "http://h/api/status"),
         ("http://ada:$V@h/", "p@ss/w", "http://ada:p%40ss%2Fw@h/"),
         ("http://$V/x", "h:8080/api", "http://h:8080/api/x"),
@@ -53,7 +54,8 @@ import Testing
 
     @Test(arguments: [
         ("http://h/topics/$V/delete", "..", "another path"), ("http://h/topics/$V", "%2e%2E", "another path"),
-        ("http://h/$V", "a/../b", "another path"), ("$V/x?dry=1", "http://h/#", "cut off"),
+        ("http://h/$V", "a/../b", "another path"), ("http://h/topics/$V", "", "another path"),
+        ("$V/x?dry=1", "http://h/#", "cut off"),
         ("http://$V/x", "h/y?", "cut off"), ("http://h/x?a=1$V", "&dry=1", "more of the query"),
         ("http://h/x$V", "?dry=1", "more of the query"),
     ])

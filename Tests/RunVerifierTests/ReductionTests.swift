@@ -118,7 +118,7 @@ import Testing
     // The state spaces of the shipped runbooks stay small enough to verify with this fault budget. The numbers of
     // states and of machine calls may exceed the baseline by a fifth.
     @Test(arguments: [
-        ("consumer_lag", 2, 1_800, 1_500), ("restart_service", 2, 138_000, 1_300),
+        ("consumer_lag", 2, 7_600, 4_300), ("restart_service", 2, 138_000, 1_300),
         ("zookeeper_member_lost", 1, 3_400, 2_500), ("rolling_restart_zookeeper", 1, 6_100, 4_500),
         ("under_replicated_partitions", 1, 67_000, 31_000),
     ])

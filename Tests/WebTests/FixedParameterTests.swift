@@ -15,6 +15,14 @@ import Testing
         """
     private static let refusal = "'who' of 'greet' is fixed at 'site'"
 
+    @Test func `config check reports a name that matches no runbook`() async throws {
+        let site = try Site(
+            Self.sections.replacing("fixed_parameters: { greet:", with: "fixed_parameters: { greet.yaml:")
+        )
+        let outcome = try await site.project.run("config", "check", "--strict")
+        #expect(outcome.status == 1 && "\(outcome)".contains("fixed for 'greet.yaml'"), "\(outcome)")
+    }
+
     @Test func `no caller can override a fixed parameter`() async throws {
         let site = try Site(Self.sections)
         let alone = try await site.project.run("run", "greet.yaml", "--param", "who=me")

@@ -31,7 +31,6 @@ package struct LeftInDoubt: Hashable, Sendable {
 
     private func settling(_ doubt: RunMachine.Doubt) -> String {
         let isOneOfSeveral = self.doubts.count { $0.step == doubt.step } > 1
-        let target = isOneOfSeveral ? doubt.target.map { " --target \($0)" } ?? "" : ""
-        return "selfheal settle \(self.run) \(doubt.step)\(target) --happened (or --not-happened) --reason \"…\""
+        return doubt.settleCommand(in: self.run, namingTarget: isOneOfSeveral)
     }
 }

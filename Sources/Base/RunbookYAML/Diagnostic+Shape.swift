@@ -81,13 +81,11 @@ extension Diagnostic {
         _ range: ClosedRange<Int>,
         at span: SourceSpan
     ) -> Self {
-        Self(
-            code: Code(106),
-            severity: .error,
-            message: "'\(key)' cannot be \(value)",
-            span: span,
-            help: "use a value from \(range.lowerBound) to \(range.upperBound)"
-        )
+        self.badValue(key, "\(value)", at: span, help: "use a value from \(range.lowerBound) to \(range.upperBound)")
+    }
+
+    package static func badValue(_ key: String, _ value: String, at span: SourceSpan, help: String) -> Self {
+        Self(code: Code(106), severity: .error, message: "'\(key)' cannot be \(value)", span: span, help: help)
     }
 
     package static func sameMeaning(

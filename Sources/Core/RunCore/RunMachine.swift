@@ -196,6 +196,12 @@ extension RunMachine {
         package let step: StepKey
         package let target: NodeName?
         package let reason: String
+
+        /// Returns the command with which an operator records the result.
+        package func settleCommand(in run: RunID, namingTarget: Bool = true) -> String {
+            let target = namingTarget ? self.target.map { " --target \($0)" } ?? "" : ""
+            return "selfheal settle \(run) \(self.step)\(target) --happened (or --not-happened) --reason \"…\""
+        }
     }
 
     /// The gates that wait for approval.

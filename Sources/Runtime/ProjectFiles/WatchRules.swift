@@ -100,7 +100,7 @@ package enum WatchRules {
             let late = file.plan.map { RunbookFit.lateEscalations(of: $0, in: file, configuration.escalation) } ?? []
             loaded.diagnostics += Suppressions.applyAgain(to: late, in: file.file, file.root).map { $0.moved(to: path) }
         }
-        loaded.diagnostics += self.unknownEscalatedRunbooks(configuration)
+        loaded.diagnostics += self.unknownEscalatedRunbooks(configuration) + self.unknownFixedRunbooks(configuration)
         loaded.diagnostics = loaded.diagnostics.inSourceOrder()
         if loaded.diagnostics.hasErrors {
             loaded.configuration = nil
@@ -118,6 +118,24 @@ package enum WatchRules {
         return configuration.escalatedRunbooks
             .filter { !listed.contains($0.value) && (try? RunbookLibrary.bytes(of: $0.value)) == nil }
             .map { .unknownEscalatedRunbook($0, known: listed + RunbookLibrary.entries.map(\.name)) }
+    }
+
+    /// Returns a warning for each unknown runbook under `fixed_parameters`, which would leave a parameter open.
+    private static func unknownFixedRunbooks(_ configuration: SelfhealConfiguration) -> [Diagnostic] {
+        guard !configuration.fixedParameters.isEmpty else {
+            return []
+        }
+        var known = RunbookLibrary.entries.map(\.name)
+        for plan in (configuration.watchedRunbooks + configuration.manualRunbooks).compactMap({
+            RunbookFile.load($0.value).plan
+        }) {
+            known.append(plan.runbook)
+            for case .call(let action) in plan.states.map(\.state.action) {
+                known.append(action.runbook)
+            }
+        }
+        let unknown = Set(configuration.fixedParameters.map(\.runbook).filter { !known.contains($0.value) })
+        return unknown.map { .unknownFixedRunbook($0, known: known) }
     }
 
     /// Returns the reasons why monitored runbooks cannot work with this configuration, for `doctor`.

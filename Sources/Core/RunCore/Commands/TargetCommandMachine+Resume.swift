@@ -39,6 +39,8 @@ extension TargetCommandMachine {
                 // The host may be reachable again, and its receipt is more reliable than an operator's judgement.
                 self.isInquiring = true
                 context.ask(for: .inquire(act.value))
+            } else {
+                self.noteWait(for: doubt, step, &context)
             }
         case .queued: self.check(step, &context)
         case .idle, .betweenProofs, .resting, .over, .skippedByHalt: break

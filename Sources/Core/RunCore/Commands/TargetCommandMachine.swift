@@ -376,7 +376,14 @@ struct TargetCommandMachine: Hashable, Sendable {
             self.finish(.inDoubt, reason: doubt.reason, step, &context)
         } else {
             self.move(to: .undecided(act, doubt), step, &context)
+            self.noteWait(for: doubt, step, &context)
         }
+    }
+
+    func noteWait(for doubt: Doubt, _ step: StepMachine, _ context: inout RunContext) {
+        let open = RunMachine.Doubt(step: step.key, target: self.target, reason: doubt.reason)
+        let reason = "an operator must check whether the command took effect. To record that: "
+        context.note(.waiting(step.key, self.target, reason: reason + open.settleCommand(in: context.binding.run)))
     }
 
     private mutating func settle(

@@ -48,8 +48,9 @@ struct URLText {
             }
         default: break
         }
-        let hasDelimiter = value.text.utf8.contains { "/?&#".utf8.contains($0) }
-        return [.value(value.text, isConfigured: hasDelimiter && isConfigured(expression))]
+        // The origin takes a search of the plan, and matters only for these values.
+        let isSpecial = value.text.isEmpty || value.text.utf8.contains { "/?&#".utf8.contains($0) }
+        return [.value(value.text, isConfigured: isSpecial && isConfigured(expression))]
     }
 
     static func joining(_ pieces: [Piece], isPath: Bool) throws(RenderingError) -> String {
@@ -107,6 +108,9 @@ struct URLText {
         let segment =
             self.shape.reversed().prefix { $0 != "/" }.reversed() + encoded + rest.prefix { !"/?#".contains($0) }
         let names = String(segment).lowercased().replacing("%2e", with: ".").split(separator: "/")
+        guard !segment.isEmpty || isWholePath else {
+            throw RenderingError(reason: "an empty value would select another path")
+        }
         guard !names.contains("."), !names.contains("..") else {
             throw RenderingError(reason: "the value '\(value.prefix(80))' would select another path")
         }

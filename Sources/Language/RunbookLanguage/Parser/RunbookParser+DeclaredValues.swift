@@ -13,8 +13,11 @@ extension RunbookParser {
             return nil
         }
         guard let bytes = node.scalar.flatMap({ OutputLimit.bytes(in: $0.text) }) else {
-            let help = "write 512KiB or 4MiB; keep longer output in a file on the host"
-            self.sink.report(.wrongShape("'max_output'", needed: "a size from 1KiB to 16MiB", found: node, help: help))
+            let help = "write a whole number with the unit KiB or MiB, from 1KiB to 16MiB"
+            self.sink.report(
+                node.scalar.map { .badValue("max_output", "'\($0.text.prefix(40))'", at: node.span, help: help) }
+                    ?? .wrongShape("'max_output'", needed: "a size", found: node, help: help)
+            )
             return nil
         }
         return Spanned(bytes, at: node.span)

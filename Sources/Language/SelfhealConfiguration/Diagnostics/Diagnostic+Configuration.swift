@@ -65,6 +65,16 @@ extension Diagnostic {
         )
     }
 
+    package static func unknownFixedRunbook(_ name: Spanned<String>, known: [String]) -> Self {
+        let suggestion = DidYouMean.suggestion(for: name.value, among: known).map { "did you mean '\($0)'? " } ?? ""
+        return self.warning(
+            133,
+            "these parameters are fixed for '\(name.value)', which is neither built in nor listed under 'watch:'",
+            at: name.span,
+            help: "\(suggestion)write the name that follows 'runbook:' in the file, and list the file in 'watch.manual'"
+        )
+    }
+
     package static func badSettingName(_ name: String, at span: SourceSpan) -> Self {
         self.error(
             108,

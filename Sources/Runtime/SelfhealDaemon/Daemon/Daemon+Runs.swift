@@ -121,8 +121,8 @@ extension Daemon {
         let place = doubt.target.map { " on \($0)" } ?? ""
         let message =
             "Run \(run) needs an operator: the result of '\(doubt.step)'\(place) is in doubt "
-            + "(\(doubt.reason)). Check whether the command took effect, then record that with 'selfheal "
-            + "settle \(run) \(doubt.step)'."
+            + "(\(doubt.reason)). Check whether the command took effect, then record that: "
+            + doubt.settleCommand(in: run)
         self.inbox.yield(.event(.runInDoubt(run, message, at: self.now)))
     }
 

@@ -122,12 +122,21 @@ struct RunView: Sendable {
         return CommandDetail(
             step: action.step.text,
             target: action.target?.text,
-            command: action.command.line(with: action.setting),
+            command: action.command.line(with: Self.shortened(action.setting)),
             state: state,
             result: report.map(action.text),
             stdout: report?.standardOutput ?? "",
             stderr: report?.standardError ?? ""
         )
+    }
+
+    /// Returns the setting with only the start of a long standard input.
+    private static func shortened(_ setting: Action.Setting) -> Action.Setting {
+        var setting = setting
+        if let input = setting.input?.value, input.utf8.count > CommandReport.outputLimit {
+            setting.input?.value = "\(input.prefix(Self.outputLimit))…"
+        }
+        return setting
     }
 
     // MARK: Gates
