@@ -61,7 +61,9 @@ struct Namespace: Sendable {
         let group =
             path.hasPrefix("kafkahealers")
             ? "apis/kafkahealing.io/v1"
-            : path.hasPrefix("deployments") || path.hasPrefix("statefulsets") ? "apis/apps/v1" : "api/v1"
+            : path.hasPrefix("poddisruptionbudgets")
+                ? "apis/policy/v1"
+                : path.hasPrefix("deployments") || path.hasPrefix("statefulsets") ? "apis/apps/v1" : "api/v1"
         let type = method == "PATCH" ? "application/merge-patch+json" : "application/json"
         let options = [
             "-sk", "--noproxy", "*", "-o", file, "-X", method, "-H", "Authorization: Bearer admin", "-H",
@@ -133,6 +135,9 @@ struct Namespace: Sendable {
             while true {
                 try await Task.sleep(for: .seconds(2))
                 try self.markReady(pods: pods)
+                // Without a node a pod is replaced at once. If the budget's controller misses that, it counts the new
+                // pod as disrupted for two minutes.
+                try self.api("PATCH", "poddisruptionbudgets/kafka/status", #"{"status":{"disruptedPods":null}}"#)
             }
         }
         defer { kubelet.cancel() }
