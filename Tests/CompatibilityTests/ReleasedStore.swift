@@ -54,20 +54,18 @@ final class ReleasedStore: Sendable {
         let words = ["-xzf", "\(self.fixtures)/stores/\(name).tar.gz", "-C", self.directory, "--no-same-owner"]
         let tar = try await Running(["tar"] + words, program: "/usr/bin/env").end()
         try #require(tar.status == 0, "\(tar)")
-        self.clock = setsClockBack ? try Self.clock(after: "\(self.directory)/reported/runs.json") : [:]
+        self.clock = setsClockBack ? ["LD_PRELOAD": try await Self.buildClock(in: self.directory, release)] : [:]
     }
 
-    private static func clock(after file: String) throws -> [String: String] {
-        let recorded = try #require(FileManager.default.attributesOfItem(atPath: file)[.modificationDate] as? Date)
-        let libraries = try FileManager.default.contentsOfDirectory(atPath: "/usr/lib").map {
-            "/usr/lib/\($0)/faketime/libfaketimeMT.so.1"
-        }
-        let offset = Int(recorded.timeIntervalSinceNow) + 120
-        return [
-            "LD_PRELOAD": try #require(libraries.first { FileManager.default.fileExists(atPath: $0) }),
-            "FAKETIME": offset < 0 ? "\(offset)" : "+\(offset)", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-            "FAKETIME_DISABLE_SHM": "1", "NO_FAKE_STAT": "1",
-        ]
+    /// Compiles the library that sets the clock back, and returns its path.
+    private static func buildClock(in directory: String, _ release: Release) async throws -> String {
+        let attributes = try FileManager.default.attributesOfItem(atPath: "\(directory)/reported/runs.json")
+        let offset = Int(try #require(attributes[.modificationDate] as? Date).timeIntervalSinceNow) + 120
+        let library = "\(directory)/clock.so"
+        let words = ["-shared", "-fPIC", "-DOFFSET=\(offset)", "-o", library, "\(release.fixtures)/../clock.c"]
+        let compiler = try await Running(words, program: "/usr/bin/gcc").end()
+        try #require(compiler.status == 0, "\(compiler)")
+        return library
     }
 
     deinit {
@@ -94,10 +92,8 @@ final class ReleasedStore: Sendable {
     }
 
     func start(_ words: [String], environment: [String: String] = [:]) throws -> Running {
-        // The first process that loads libfaketime may get a new variable, after which Swift cannot find its arguments.
         try Running(
-            ["-c", #"exec "$@""#, "sh", Selfheal.path] + words,
-            program: "/bin/sh",
+            words,
             environment: [
                 "SELFHEAL_CONFIG": "\(self.fixtures)/selfheal.yaml", "FIXTURE_DIRECTORY": self.directory,
                 "FIXTURE_LEDGER": "\(self.directory)/ledger", "FIXTURE_LISTEN": self.listen,
