@@ -40,14 +40,14 @@ import Testing
         try? String(contentsOfFile: "\(self.project.directory)/\(name)", encoding: .utf8)
     }
 
-    private func run(_ steps: String) async throws -> Selfheal.Outcome {
+    private func run(_ steps: String, _ options: [String] = []) async throws -> Selfheal.Outcome {
         let text = "runbook: a\ntargets: { web: { role: web } }\n\(steps)\n".replacing(
             "DIR",
             with: self.project.directory
         )
         .replacing("URL", with: "http://127.0.0.1:\(self.web.port)/")
         _ = try Selfheal.write(text, "a.yaml", in: self.project.directory)
-        return try await self.project.run("run", "a.yaml")
+        return try await Selfheal.run(self.project.arguments(["run", "a.yaml"] + options))
     }
 
     private static func handOver(_ text: String, from source: String, keys: String = "") -> String {
@@ -103,6 +103,21 @@ import Testing
         let source = "run: { targets: web, script: 'printf /srv; \(end)', effect: reads }"
         let outcome = try await self.run(Self.handOver(text, from: source, keys: ", timeout: 1s, if_failed: show"))
         #expect(outcome.complaint.contains("is incomplete") && self.read("received") == nil, "\(outcome)")
+    }
+
+    @Test func `a text in which a secret was masked reaches a command only on purpose`() async throws {
+        defer { self.web.stop() }
+        let file = try Selfheal.write("tulip-harbor-91", "password", in: self.project.directory)
+        let source = "run: { targets: web, script: 'printf password=; cat DIR/password', effect: reads }"
+        for (suffix, received) in [("", nil), (".replace('<secret>', 'hidden')", "password=hidden")] {
+            let steps = Self.handOver("steps.read.results[0].stdout\(suffix)", from: source)
+            let outcome = try await self.run(
+                "parameters: { key: { type: secret } }\n\(steps)",
+                ["--param", "key=${file:\(file)}"]
+            )
+            #expect(self.read("received") == received, "\(outcome)")
+            #expect(outcome.complaint.contains("a secret in the text was masked") == (received == nil))
+        }
     }
 
     @Test func `a list with a cut text reaches no command`() async throws {

@@ -57,9 +57,14 @@ extension RunContext {
         }
     }
 
-    /// Returns the reason that a value cannot be sent, which includes an unknown element of a list.
+    /// Returns the reason that a value cannot be sent: it or an element is unknown, or masking has changed it.
     func uncertainty(of value: CELValue) -> CELUnknown? {
-        self.binding.followsFirstRules ? value.uncertainty : value.innerUncertainty
+        guard !self.binding.followsFirstRules else {
+            return value.uncertainty
+        }
+        let advice = "pass the text in a file on the host, or send it on purpose with replace('<secret>', '…')"
+        return value.innerUncertainty
+            ?? (value.isMasked ? CELUnknown("a secret in the text was masked; \(advice)") : nil)
     }
 
     private func render(_ template: Template, _ extra: NamedValues, as role: TextRole) throws(RenderingError) -> String
@@ -96,6 +101,17 @@ extension CELExpression {
 }
 
 extension CELValue {
+    /// Whether a text in it has the placeholder that replaces a secret in output.
+    fileprivate var isMasked: Bool {
+        switch self {
+        case .string(let text): text.utf8.contains(UInt8(ascii: "<")) && text.utf8.contains("<secret>".utf8)
+        case .list(let elements): elements.contains(where: \.isMasked)
+        case .map(let map): map.entries.contains(where: \.value.isMasked)
+        case .optional(let value): value?.isMasked ?? false
+        default: false
+        }
+    }
+
     /// The reason that the value, or an element of it, is uncertain.
     var innerUncertainty: CELUnknown? {
         switch self {

@@ -197,7 +197,7 @@ package struct MirrorProbe: Sendable {
             rate = max(rate, (count - after) / Double(period))
         }
         report.recordsPerSecond = (rate * 100).rounded(.up) / 100
-        // An idle source cannot be told from a mirror whose tasks have failed.
+        // An idle source looks the same as a mirror whose tasks have failed.
         report.recordsAtRisk = rate > 0 ? Int64(exactly: (rate * Double(age + 1)).rounded(.up)) : nil
         let newest = try await client.offsets(of: Array(ends.keys), at: ListOffsetsRequest.newest)
         let oldest = newest.values.map(\.timestamp).filter { $0 >= 0 }.min() ?? now
