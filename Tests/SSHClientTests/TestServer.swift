@@ -114,8 +114,10 @@ final class TestServer: @unchecked Sendable {
     /// Stops the daemon and all its connections.
     func stop() {
         guard let daemon = self.daemon else { return }
+        // Otherwise a client that reconnects at once gets a connection that outlives the server.
+        kill(daemon, SIGSTOP)
         self.killConnections()
-        kill(daemon, SIGTERM)
+        kill(daemon, SIGKILL)
         waitForEnd(of: daemon)
         self.daemon = nil
     }
