@@ -82,7 +82,7 @@ class AWXTests(RunbookCase):
 
     def test_a_job_whose_limit_was_ignored_is_cancelled(self) -> None:
         self.awx.prompts_at_launch = False
-        self.end(self.begin("template=7", "nodes=kafka1"), "escalated", "was cancelled")
+        self.end(self.begin("template=7", "nodes=kafka1"), "escalated", "is being cancelled")
         self.assertEqual((self.awx.is_cancelled, self.awx.polls), (True, 0))
 
     def test_a_launch_without_a_reply_is_not_repeated(self) -> None:
@@ -95,7 +95,7 @@ class AWXTests(RunbookCase):
         process = self.begin("template=7", "nodes=kafka1")
         wait_until("the run follows the job", lambda: self.awx.polls)
         process.send_signal(signal.SIGINT)
-        self.end(process, "cancelled", "was cancelled")
+        self.end(process, "cancelled", "is being cancelled")
         self.assertTrue(self.awx.is_cancelled)
 
     def test_verify_proves_every_property(self) -> None:
