@@ -60,10 +60,10 @@ import Testing
     }
 
     @Test func `a runbook with a long queue leaves room for the others`() {
-        let daemonHealth = DaemonHealth()
-        daemonHealth.update { ($0.waitingAlerts, $0.crowdedRunbooks) = (MonitorSettings.alertLimit, ["loud"]) }
-        #expect(!daemonHealth.admit(["loud"]))
-        #expect(daemonHealth.admit(["quiet"]))
+        let health = MonitorHealth()
+        health.update { ($0.waitingAlerts, $0.crowdedRunbooks) = (MonitorSettings.alertLimit, ["loud"]) }
+        #expect(!health.admit(["loud"]))
+        #expect(health.admit(["quiet"]))
     }
 
     // An alert that was acknowledged with 200 is handled exactly once across a restart. The test only persists the
@@ -283,7 +283,7 @@ import Testing
     }
 
     @Test func `a daemon without progress or probe results is unhealthy`() {
-        var reading = DaemonHealth.Reading()
+        var reading = MonitorHealth.Reading()
         reading.handled = Instant(milliseconds: 100_000)
         reading.healthChecked = Instant(milliseconds: 100_000)
         func healthProblem(_ seconds: Int64, nodes: Int = 1) -> String? {

@@ -102,24 +102,33 @@ import Testing
         #expect(knowing == .succeeded)
 
         let line = OperatorClient(configuration: fixture.configuration)
-        let settled = Mutex<[RunID]>([])
-        engine.attach(
-            AttachedDaemon(
-                explain: { _ in nil },
-                admit: { _ in nil },
-                connectivityProblem: { nil },
-                changed: { _, _ in },
-                settled: { run in settled.withLock { $0.append(run) } },
-                watches: { _ in false },
-                nextRun: { "none" },
-                execute: { _ in false }
-            )
-        )
+        let daemon = SettlementRecorder()
+        engine.attach(daemon)
         #expect(try await engine.knownRuns(of: []).filter(\.hasLeftDoubt).map(\.run) == ["run-1"])
         #expect(try await line.send(self.settle()).isDone, "the engine is at work and takes the word")
-        #expect(settled.withLock { $0 } == ["run-1"], "what waits for that goes on")
+        #expect(daemon.runs.withLock { $0 } == ["run-1"], "what waits for that goes on")
         try await engine.create(try self.binding(fixture, run: "run-4"), source: "")
         #expect(try await engine.drive("run-4", observer: RecordingObserver()) == .succeeded)
         await engine.close()
     }
+}
+
+/// A daemon with one monitor, which records the runs that are reported as settled.
+private final class SettlementRecorder: AttachedDaemon, AttachedMonitor {
+    let runs = Mutex<[RunID]>([])
+
+    var attachedMonitors: [any AttachedMonitor] { [self] }
+    var loadedRunbooks: [LoadedRunbook] { [] }
+    var nodeHealth: [String: HealthModel.Health] { [:] }
+    var scope: MonitorScope { .main }
+    var clusterKeys: [String?] { [nil] }
+
+    func nextRun() -> RunID { "none" }
+    func explain(_ runbook: String?) async -> String? { nil }
+    func admit(_ run: RunID) async -> String? { nil }
+    func connectivityProblem() async -> String? { nil }
+    func freezeChanged(to freeze: Freeze?, by person: PersonName) {}
+    func settled(_ run: RunID) { self.runs.withLock { $0.append(run) } }
+    func watches(_ plan: Plan) -> Bool { false }
+    func submit(_ run: ManualRun) -> Bool { false }
 }

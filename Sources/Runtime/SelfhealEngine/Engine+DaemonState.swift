@@ -134,12 +134,17 @@ extension Engine {
     package static let daemonName: PersonName = "selfheal serve"
 
     /// Attaches the daemon, which then answers `why` and run requests, and is notified of freezes.
-    package func attach(_ watch: AttachedDaemon, as scope: MonitorScope = .main) {
-        self.watch.withLock { $0[scope] = watch }
+    package func attach(_ daemon: any AttachedDaemon) {
+        self.attachedDaemon.withLock { $0 = daemon }
+    }
+
+    package var daemon: (any AttachedDaemon)? {
+        self.attachedDaemon.withLock { $0 }
     }
 
     /// Returns the attached monitor of a scope, or that of the default cluster if the scope's cluster was removed.
-    func monitor(_ scope: MonitorScope) -> AttachedDaemon? {
-        self.watch.withLock { $0[scope] ?? $0[.main] }
+    package func monitor(_ scope: MonitorScope) -> (any AttachedMonitor)? {
+        let monitors = self.daemon?.attachedMonitors ?? []
+        return monitors.first { $0.scope == scope } ?? monitors.first
     }
 }

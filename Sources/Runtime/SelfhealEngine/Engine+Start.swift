@@ -22,8 +22,8 @@ extension Engine {
 
     /// Persists a new run together with its first event, and drives it to its end.
     ///
-    /// One flush covers both, so either the run exists and its first commands have begun, or nothing exists. `founded`
-    /// is called in between, and only if the run was persisted.
+    /// One flush covers both, so either the run exists and its first commands have begun, or nothing exists.
+    /// `onPersisted` is called in between, and only if the run was persisted.
     @_optimize(none)  // The optimizer of Swift 6.3 crashes on this function.
     package func begin(
         _ binding: RunBinding,
@@ -32,12 +32,12 @@ extension Engine {
         answering alert: Int64?,
         observer: any RunObserver,
         waitsForLock: @Sendable (Bool) -> Void,
-        founded: @escaping @Sendable () -> Void
+        onPersisted: @escaping @Sendable () -> Void
     ) async throws -> RunOutcome {
         guard binding.plan.locks.isEmpty else {
             // The run must be visible to others while it waits.
             try await self.create(binding, source: source, cause: cause, answering: alert)
-            founded()
+            onPersisted()
             return try await self.drive(binding.run, observer: observer, waitsForLock: waitsForLock)
         }
         let doubt = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first
@@ -54,7 +54,7 @@ extension Engine {
             settings: try (pin.map { [try $0.setting(of: binding.run)] } ?? [])
                 + self.storedSettings(of: binding, cause: cause),
             audit: try self.auditTrail.rows([AuditEvent(creating: row.summary, of: binding, cause: cause)]),
-            isDone: founded
+            isDone: onPersisted
         )
         return try await self.stopping(binding.run) {
             try await self.execute(

@@ -75,8 +75,8 @@ package final class Engine: Sendable {
     let encodingCache = EncodingCache()
     private let server: Mutex<ControlServer?> = Mutex(nil)
     private let state = Mutex(State())
-    /// The monitors of the daemon, if one is attached.
-    let watch = Mutex<[MonitorScope: AttachedDaemon]>([:])
+    /// The daemon holds the engine, so ``close()`` releases it.
+    let attachedDaemon = Mutex<(any AttachedDaemon)?>(nil)
     /// The log reader, if this engine keeps a log.
     let logReader: Mutex<LogReader?> = Mutex(nil)
     let debugResponder: Mutex<DebugResponder?> = Mutex(nil)
@@ -203,6 +203,7 @@ package final class Engine: Sendable {
     package func close() async {
         // The server waits for pending replies, so the operator whose request ended the run still gets one.
         await self.server.withLock { $0.take() }?.stop()
+        self.attachedDaemon.withLock { $0 = nil }
         await self.outbox.stop()?.value
         await self.client.shutDown()
         await self.prober.shutdown()
@@ -495,7 +496,7 @@ package final class Engine: Sendable {
             let stored = StoredRun(id: run, store: self.store, audit: self.auditTrail) { self.notices(of: $0) }
             return WaitingRun(stored: stored, engine: self)
         }
-        return DrivenRun(handle: handle, locks: self.locks, watch: self.monitor(scope))
+        return DrivenRun(handle: handle, locks: self.locks, monitor: self.monitor(scope))
     }
 }
 

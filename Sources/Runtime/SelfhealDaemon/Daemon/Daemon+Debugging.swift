@@ -4,7 +4,6 @@
 import ControlAPI
 import HTTPService
 import Logging
-import Monitoring
 import RunReports
 import RunTracing
 import RunVocabulary
@@ -76,7 +75,7 @@ extension Daemon {
         let temporary = self.controls.temporary
         let end = temporary.map { ", until \(CalendarText.utc($0.until))" } ?? ""
         let limit = self.engine.configuration.memoryLimitBytes.map { "limit \($0 >> 20) MB" } ?? "no limit"
-        let factor = self.slowdown.factor
+        let factor = self.mainMonitor.slowdown.factor
         let slowdown = factor > 1 ? "; probe intervals are \(factor) times as long" : ""
         var table = TextTable(["version", self.dependencies.version])
         table.add(["log level", self.controls.level.rawValue + (temporary?.level == nil ? "" : end)])
@@ -123,27 +122,6 @@ extension Daemon {
 
     // MARK: Entries and metrics
 
-    func noteHandled(_ event: MonitorEvent, since start: ContinuousClock.Instant) {
-        self.controls.end(.monitor, since: start)
-        switch event {
-        case .alerted(let alerts, _):
-            for accepted in alerts {
-                let text = "'\(accepted.runbook)' received \(accepted.alert.text)"
-                self.controls.log(
-                    .debug,
-                    "alert",
-                    self.labelled(text),
-                    ["runbook": accepted.runbook, "cluster": self.label]
-                )
-            }
-        case .resolved(let alerts, _):
-            for alert in alerts {
-                self.controls.log(.debug, "alert", self.labelled("\(alert.text) has resolved"), ["cluster": self.label])
-            }
-        default: break
-        }
-    }
-
     /// The query is left out, because it can hold a sign-in code.
     func noteAnswered(_ request: HTTPRequest, _ answer: HTTPAnswer, since start: ContinuousClock.Instant) {
         self.controls.log(
@@ -184,7 +162,7 @@ extension Daemon {
                 "selfheal_probe_slowdown",
                 "gauge",
                 "The factor by which the memory limit has lengthened the probe intervals.",
-                Double(self.slowdown.factor)
+                Double(self.mainMonitor.slowdown.factor)
             )
         }
     }

@@ -40,7 +40,7 @@ extension Daemon {
                     "A notification for channel '\(row.channel)' was given up (\(reason)). "
                     + "To list undelivered notifications: selfheal notify queue"
                 let notice = MonitorNotice(severity: .critical, runbook: nil, message: message)
-                self.report(notice, on: "expired \(row.channel)", avoiding: [row.channel])
+                self.mainMonitor.report(notice, on: "expired \(row.channel)", avoiding: [row.channel])
             }
         case .grouped, .fallback: break
         }
@@ -64,13 +64,8 @@ extension Daemon {
         if row.origin != .report {
             let what = run.map { "A notification of run \($0)" } ?? "A notification from the daemon"
             let runbook = ["watch", "summary"].contains(row.message.runbook) ? nil : row.message.runbook
-            self.report([delivery], of: what, on: run?.text ?? "daemon", runbook: runbook)
+            self.mainMonitor.report([delivery], of: what, on: run?.text ?? "daemon", runbook: runbook)
         }
-    }
-
-    /// Queues the follow-up that a problem of the daemon is over.
-    func resolve(_ problem: String, _ text: String) async {
-        await self.engine.resolve(problem: self.incident(problem), self.labelled(text), cluster: self.scope.home)
     }
 
     /// Resolves the problems of an earlier daemon that a successful start has ended.
@@ -81,10 +76,5 @@ extension Daemon {
         ] {
             await self.resolve(problem, "The daemon has restarted.")
         }
-    }
-
-    /// Returns the incident of a problem, which each monitor has on its own.
-    func incident(_ problem: String) -> String {
-        problem == MonitorNotice.connectivity ? self.label.map { "\(problem)-\($0)" } ?? problem : problem
     }
 }

@@ -52,7 +52,7 @@ extension Daemon {
             }
             return answer
         }
-        hooks = self.dependencies.followers?.admitting(to: hooks) ?? hooks
+        hooks = self.followers?.admitting(to: hooks) ?? hooks
         var tls: (@Sendable () -> ServerTLS)?
         if let first = self.listenerTLS.current.withLock({ $0 }) {
             tls = { [listenerTLS = self.listenerTLS] in listenerTLS.current.withLock { $0 } ?? first }
@@ -92,7 +92,7 @@ extension Daemon {
             }
             let port = listener.server.port
             let text = "the HTTP server stopped listening on \(listener.address), port \(port)"
-            self.daemonHealth.update { $0.listenerProblem = text }
+            self.health.update { $0.listenerProblem = text }
             self.metrics.closed()
             self.log(.error, "listening_ended", "\(text); retrying in \(pause)")
             let old = listener.server
@@ -102,7 +102,7 @@ extension Daemon {
             await old.stop(grace: .zero)
             listener.server = server
             opened = .now
-            self.daemonHealth.update { $0.listenerProblem = nil }
+            self.health.update { $0.listenerProblem = nil }
             self.log(.warning, "listening", "listening again on \(listener.address), port \(port)")
             await self.resolve(DaemonProblem.listener, "The daemon receives alerts again.")
         }

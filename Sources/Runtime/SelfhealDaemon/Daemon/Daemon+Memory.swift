@@ -3,46 +3,12 @@
 
 import Logging
 import Monitoring
-import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
-import Synchronization
-
-/// The factor by which the memory limit has lengthened one monitor's probe intervals.
-final class ProbeSlowdown: Sendable {
-    private let value = Atomic(1)
-
-    var factor: Int {
-        get { self.value.load(ordering: .relaxed) }
-        set { self.value.store(newValue, ordering: .relaxed) }
-    }
-}
 
 /// Enforces `monitoring.memory_limit_mb`.
 extension Daemon {
-    /// The monitor's configuration with the intervals that are in effect.
-    ///
-    /// Facts expire after a multiple of the interval, so slower probes do not make nodes unknown.
-    var pacedConfiguration: SelfhealConfiguration {
-        var configuration = self.configuration
-        let factor = self.slowdown.factor
-        guard factor > 1 else {
-            return configuration
-        }
-        configuration.watch.every = configuration.watch.every * factor
-        configuration.inventory.nodes = configuration.inventory.nodes.map { node in
-            var node = node
-            node.monitors = node.monitors?.map { monitor in
-                var monitor = monitor
-                monitor.every = monitor.every.map { $0 * factor }
-                return monitor
-            }
-            return node
-        }
-        return configuration
-    }
-
     /// Measures the memory and responds; it must not overlap with a reload.
     func checkMemory(_ governor: inout MemoryGovernor) async {
         let limit = self.engine.configuration.memoryLimitBytes
@@ -91,8 +57,7 @@ extension Daemon {
     private func slowProbes(by factor: Int) {
         for monitor in self.monitors {
             monitor.slowdown.factor = factor
-            monitor.current.change(monitor.current.all, monitor.pacedConfiguration, monitor.scope)
-            monitor.inbox.yield(.reload)
+            monitor.adopt(monitor.current.all)
         }
     }
 }

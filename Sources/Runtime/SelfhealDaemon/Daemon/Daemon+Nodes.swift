@@ -36,7 +36,7 @@ extension Daemon {
             return
         }
         if case let dropped = discovery.takeDropped(), !dropped.isEmpty {
-            let (health, inventory) = (self.metrics.health, self.engine.configuration.spanningInventory)
+            let (health, inventory) = (self.nodeHealthTable.all, self.engine.configuration.spanningInventory)
             let lost = dropped.filter { health[$0] != .up }.map { NodeName($0) }
                 .filter { inventory[$0].map { $0.monitor != nil } ?? true }
             if !lost.isEmpty {

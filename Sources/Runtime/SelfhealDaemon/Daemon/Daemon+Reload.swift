@@ -49,12 +49,11 @@ extension Daemon {
         source.adopted(configuration)
         await self.applyRemovals()
         self.metrics.watch(configuration.spanningInventory)
+        self.nodeHealthTable.watch(configuration.spanningInventory)
         // Check for lost nodes before any trigger is evaluated on the remaining ones.
         let loss = await self.compareNodes()
         for monitor in self.monitors {
-            monitor.current.change(runbooks, monitor.pacedConfiguration, monitor.scope)
-            monitor.expectMetrics(monitor.configuration)
-            monitor.inbox.yield(.reload)
+            monitor.adopt(runbooks)
         }
         await self.engine.recordConfiguration(replacing: old)
         var seen: Set<String> = []
@@ -97,27 +96,5 @@ extension Daemon {
         await self.deliver(
             MonitorNotice(severity: .critical, runbook: nil, message: text, incident: DaemonProblem.configuration)
         )
-    }
-
-    /// Gives one monitor its part of the engine's new configuration.
-    func reconfigure(_ machine: inout MonitorMachine) async -> [MonitorEffect] {
-        let configuration = self.pacedConfiguration
-        self.times.keep(configuration.inventory)
-        var effects: [MonitorEffect] = []
-        // Lost nodes cause a freeze, and the runbooks may now select from other clusters.
-        if let freezes = try? await self.engine.activeFreezes(),
-            case let freeze = freezes.freeze(of: self.current.homes), freeze != machine.freeze
-        {
-            self.daemonHealth.update { $0.isFrozen = freeze != nil }
-            effects = machine.handle(self.event(for: freeze))
-        }
-        return effects
-            + machine.reconfigure(
-                settings: configuration.watch,
-                inventory: configuration.inventory,
-                runbooks: self.current.watched,
-                zones: SystemZones.book(for: self.current.watched.map(\.plan), configuration.watch),
-                at: self.now
-            )
     }
 }

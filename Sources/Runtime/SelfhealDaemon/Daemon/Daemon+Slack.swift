@@ -34,7 +34,7 @@ extension HTTPRoutes {
     var slackRoute: HTTPRoute {
         HTTPRoute(["POST"], "/slack/actions") { request in
             do throws(SlackInbox.Refusal) {
-                try self.monitors[0].slackInbox.accept(
+                try self.daemon.slackInbox.accept(
                     callback: request.body,
                     timestamp: request.header("x-slack-request-timestamp"),
                     signature: request.header("x-slack-signature"),

@@ -20,7 +20,7 @@ extension Daemon {
         guard let reason = self.engine.storeFailure else {
             return false
         }
-        self.daemonHealth.update { $0.failure = reason }
+        self.health.update { $0.failure = reason }
         guard !self.engine.hasLostSharedStore else {
             // The daemon restarts as a follower, which pages if the outage lasts.
             self.dependencies.giveUp(reason)

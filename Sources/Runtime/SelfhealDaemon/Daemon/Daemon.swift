@@ -4,10 +4,9 @@
 package import ControlAPI
 import HTTPService
 package import Logging
-import Monitoring
+package import Monitoring
 import Peers
 package import RootCauses
-import RunCore
 package import RunPlan
 package import RunPorts
 import RunStorage
@@ -17,14 +16,8 @@ package import SelfhealEngine
 import SlackApprovals
 import SystemIO
 
-/// Executes the monitor's effects: probes nodes, starts and drives runs, and sends notifications.
-///
-/// One task owns the ``MonitorMachine`` and takes events from one inbox. All other work runs in child tasks that end
-/// with an event, so a silent node, a long run or a hung mail server delays nothing else. Runs need no saving at exit:
-/// they are in the store, and the next daemon resumes them from their journals.
-///
-/// With several clusters there is one such value and task for each ``MonitorScope``. That of the default cluster starts
-/// the others, and does the work that concerns the whole daemon.
+/// The process of `selfheal serve`: it runs a ``ClusterMonitor`` for each ``MonitorScope``, and does the work that
+/// concerns all of them, such as HTTP, reloads, backups and pruning.
 package struct Daemon: Sendable {
     /// Diagnoses the nodes of a run, or returns `nil` if the run names none and all of its nodes are up.
     package typealias Diagnose =
@@ -50,8 +43,6 @@ package struct Daemon: Sendable {
         package var version: String
         /// Frees the memory of past log entries.
         package var shedLog: @Sendable () -> Void
-        /// The link to those instances, which all monitors share.
-        var followers: Followers?
 
         package init(
             logger: Logger,
@@ -140,94 +131,59 @@ package struct Daemon: Sendable {
         }
     }
 
-    enum Input: Sendable {
-        case event(MonitorEvent)
-        case why(String?, CheckedContinuation<String?, Never>)
-        /// A run's start is being approved.
-        ///
-        /// The reply is the reason that it cannot start, if any.
-        case admit(RunID, CheckedContinuation<String?, Never>)
-        /// One of the run's commands is in doubt.
-        case doubted(RunID)
-        /// A trigger has started this run.
-        indirect case diagnose(RunBinding)
-        /// An operator requests this run.
-        case hand(ManualRun)
-        /// The engine has a new configuration, and the watched runbooks have been replaced.
-        case reload
-        /// The reason that each runbook's locks are unavailable.
-        case lockConflicts([String: String])
-        /// A notice for the daemon's channels, except for those that have just failed.
-        case report(MonitorNotice, avoiding: [String])
-    }
-
-    /// The inbox size, which is far above what the probe and run limits allow in flight.
-    private static let inboxLimit = 100_000
-
     let engine: Engine
     let dependencies: Dependencies
-    /// The monitor that this value runs.
-    let scope: MonitorScope
-    /// The cluster in its log entries, notifications and metrics; `nil` if there is only one.
-    var label: String?
-    /// The other monitors, which only the value of the default cluster has.
-    private(set) var others: [Daemon] = []
-    let inbox: AsyncStream<Input>.Continuation
-    private let inputs: AsyncStream<Input>
-    /// The inbox of the monitor of runbooks across clusters, which gets the probe results of all others.
-    let spanningInbox: AsyncStream<Input>.Continuation?
-    let daemonHealth = DaemonHealth()
+    /// The monitors, that of the default cluster first.
+    let monitors: [ClusterMonitor]
     let metrics: DaemonMetrics
-    let current: CurrentRunbooks
-    let times = ProbeTimeouts()
-    let slowdown = ProbeSlowdown()
-    let throttle = NoticeThrottle()
-    let batcher = ProbeResultBatcher()
-    let answers = SharedAnswers()
+    let nodeHealthTable: NodeHealthTable
+    /// The link to the other instances, if the store is shared.
+    let followers: Followers?
+    let health = DaemonHealth()
+    let problems = OpenProblems()
     let listenerTLS = ListenerTLS()
     let slackInbox = SlackInbox()
-    /// The manual runs that have not started yet.
-    let manualRuns = ManualRunQueue()
 
     package init(engine: Engine, runbooks: [Runbook], dependencies: Dependencies) {
-        var dependencies = dependencies
-        dependencies.followers = dependencies.instances.map { [logger = dependencies.logger] in
-            Followers(of: engine, view: $0, logger: logger)
-        }
         let configuration = engine.configuration
         let metrics = DaemonMetrics(inventory: configuration.spanningInventory)
-        let spanning =
-            configuration.hasSeveralClusters ? Daemon(.spanning, engine, runbooks, dependencies, metrics, nil) : nil
-        self.init(.main, engine, runbooks, dependencies, metrics, spanning?.inbox)
-        self.others =
-            configuration.clusters.dropFirst().map {
-                Daemon(.cluster($0.home), engine, runbooks, dependencies, metrics, spanning?.inbox)
-            } + [spanning].compactMap { $0 }
+        let nodeHealthTable = NodeHealthTable(configuration.spanningInventory)
+        let followers = dependencies.instances.map { Followers(of: engine, view: $0, logger: dependencies.logger) }
+        func monitor(_ scope: MonitorScope, feeding spanning: ClusterMonitor?) -> ClusterMonitor {
+            ClusterMonitor(
+                scope,
+                engine: engine,
+                runbooks: runbooks,
+                dependencies: dependencies,
+                metrics: metrics,
+                nodeHealthTable: nodeHealthTable,
+                sharedProbes: followers?.probes,
+                spanningInbox: spanning?.inbox
+            )
+        }
+        let spanning = configuration.hasSeveralClusters ? monitor(.spanning, feeding: nil) : nil
+        let scopes = [.main] + configuration.clusters.dropFirst().map { MonitorScope.cluster($0.home) }
+        self.monitors = scopes.map { monitor($0, feeding: spanning) } + [spanning].compactMap { $0 }
+        self.engine = engine
+        self.dependencies = dependencies
+        self.metrics = metrics
+        self.nodeHealthTable = nodeHealthTable
+        self.followers = followers
     }
 
-    private init(
-        _ scope: MonitorScope,
-        _ engine: Engine,
-        _ runbooks: [Runbook],
-        _ dependencies: Dependencies,
-        _ metrics: DaemonMetrics,
-        _ spanningInbox: AsyncStream<Input>.Continuation?
-    ) {
-        let configuration = engine.configuration.seen(by: scope)
-        self.engine = engine
-        self.scope = scope
-        self.label = engine.configuration.label(of: scope)
-        self.metrics = metrics
-        self.current = CurrentRunbooks(runbooks, configuration, scope)
-        self.dependencies = dependencies
-        self.spanningInbox = spanningInbox
-        (self.inputs, self.inbox) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.inboxLimit))
-        self.expectMetrics(configuration)
+    /// The monitor of the default cluster.
+    var mainMonitor: ClusterMonitor {
+        self.monitors[0]
     }
 
     /// The time at which the last round of probes completed.
     package var lastRound: Instant? {
-        self.daemonHealth.now.lastRound
+        self.mainMonitor.health.now.lastRound
+    }
+
+    /// The reason that the daemon is unhealthy, or `nil`.
+    var healthProblem: String? {
+        self.health.now.failure ?? self.monitors.lazy.compactMap(\.healthProblem).first
     }
 
     /// Monitors the clusters until the task is cancelled.
@@ -236,106 +192,44 @@ package struct Daemon: Sendable {
         await self.engine.recordConfiguration()
         try await self.engine.applyRemovals()
         let loss = try await self.engine.compareNodes()
-        var states: [(monitor: Daemon, machine: MonitorMachine, unfinished: [RunSummary])] = []
+        var states: [(monitor: ClusterMonitor, machine: MonitorMachine, unfinished: [RunSummary])] = []
         for monitor in self.monitors {
             let unfinished = try await self.engine.runs(self.engine.unfinished(), of: monitor.scope)
             states.append((monitor, try await monitor.restoredMachine(), unfinished))
         }
-        // The engine accepts runs once the default cluster's monitor is attached, so that one comes last.
-        for monitor in self.monitors.reversed() {
-            try await monitor.attach()
+        self.engine.attach(self)
+        for monitor in self.monitors {
+            try await monitor.catchUp()
         }
-        let whole = self.unlabelled
-        whole.attachDebugging(self.httpRoutes)
+        let routes = HTTPRoutes(daemon: self)
+        self.attachDebugging(routes)
         // The responder holds the engine, which would never be released.
         defer { self.engine.attachDebugResponder(nil) }
-        let listener = try await whole.openListener(self.httpRoutes)
-        self.engine.startDelivery { whole.observe($0) }
+        let listener = try await self.openListener(routes)
+        self.engine.startDelivery { self.observe($0) }
         await withDiscardingTaskGroup { work in
             if let loss {
-                whole.logQueued(loss.inventoryLossNotice)
+                self.logQueued(loss.inventoryLossNotice)
             }
-            work.addTask { await whole.resolveAtStart() }
-            work.addTask { await whole.beat() }
-            work.addTask { await whole.pruneOldRuns() }
-            work.addTask { await whole.publishAuditCheckpoints() }
-            work.addTask { await whole.summarizeAnonymousAccesses() }
-            work.addTask { await whole.pruneAuditLog() }
-            work.addTask { await whole.createScheduledBackups() }
-            work.addTask { await whole.takeSlackVotes() }
-            work.addTask { await whole.reportExternalSources() }
+            work.addTask { await self.resolveAtStart() }
+            work.addTask { await self.tick() }
+            work.addTask { await self.pruneOldRuns() }
+            work.addTask { await self.publishAuditCheckpoints() }
+            work.addTask { await self.summarizeAnonymousAccesses() }
+            work.addTask { await self.pruneAuditLog() }
+            work.addTask { await self.createScheduledBackups() }
+            work.addTask { await self.takeSlackVotes() }
+            work.addTask { await self.reportExternalSources() }
             work.addTask { await self.resumeAfterTakeover() }
-            work.addTask { await self.dependencies.followers?.probes.run() }
+            work.addTask { await self.followers?.probes.run() }
             work.addTask { await self.engine.prepareLocalCommands() }
             if let listener {
-                work.addTask { await whole.keepListening(listener) }
+                work.addTask { await self.keepListening(listener) }
             }
             for state in states.dropFirst() {
-                work.addTask { await state.monitor.monitor(state.machine, resuming: state.unfinished) }
+                work.addTask { await state.monitor.run(state.machine, resuming: state.unfinished) }
             }
-            await self.monitor(states[0].machine, resuming: states[0].unfinished)
-            work.cancelAll()
-        }
-    }
-
-    /// Runs one monitor until the task is cancelled.
-    private func monitor(_ restored: MonitorMachine, resuming unfinished: [RunSummary]) async {
-        var machine = restored
-        await withDiscardingTaskGroup { work in
-            for summary in unfinished where summary.state != RunState.stopped.rawValue {
-                self.log(
-                    .warning,
-                    "run_resumed",
-                    "run \(summary.id) of '\(summary.runbook)' resumed",
-                    self.about(summary.id)
-                )
-                work.addTask { await self.drive(RunID(summary.id), of: summary.runbook) }
-            }
-            work.addTask { await self.daemonHealth.timeOutFirstProbes() }
-            work.addTask { await self.readLoad() }
-            var alarm = Alarm(inbox: self.inbox, clock: self.engine.clock)
-            var probeSources = self.probeSources
-            self.inbox.yield(.event(.began(at: self.now)))
-            for await input in self.inputs {
-                switch input {
-                case .hand(let run):
-                    self.manualRuns.add(run)
-                    for effect in machine.handle(run.event(at: self.now)) {
-                        self.follow(effect, probeSources, &work)
-                    }
-                case .event(let event):
-                    if case .clockReached = event {
-                        alarm.didFire()
-                    }
-                    let start = self.engine.debugControls.begin()
-                    let effects = machine.handle(event)
-                    if let start {
-                        self.noteHandled(event, since: start)
-                    }
-                    for effect in effects {
-                        self.follow(effect, probeSources, &work)
-                    }
-                    if case .alerted(let alerts, _) = event {
-                        self.leaveWaiting(alerts, but: effects)
-                    }
-                    alarm.set(machine.wakeAt)
-                    self.note(event, machine)
-                case .reload:
-                    let effects = await self.reconfigure(&machine)
-                    probeSources = self.probeSources
-                    for effect in effects {
-                        self.follow(effect, probeSources, &work)
-                    }
-                    alarm.set(machine.wakeAt)
-                case .lockConflicts(let conflicts): machine.lockConflicts = conflicts
-                case .report(let notice, let failed): work.addTask { await self.send(notice, avoiding: failed) }
-                case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
-                case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }
-                case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
-                case .why(let runbook, let asker): asker.resume(returning: self.explain(machine, runbook))
-                }
-            }
-            alarm.silence()
+            await self.mainMonitor.run(states[0].machine, resuming: states[0].unfinished)
             work.cancelAll()
         }
     }
@@ -343,29 +237,16 @@ package struct Daemon: Sendable {
     /// How long answered alerts are kept for deduplication.
     private static let alertMemory = Milliseconds.minutes(7 * 24 * 60)
 
-    // MARK: External interfaces
-
-    private var httpRoutes: HTTPRoutes {
-        HTTPRoutes(
-            engine: self.engine,
-            monitors: self.monitors,
-            metrics: self.metrics,
-            log: { self.unlabelled.log(.error, $0, $1, $2) },
-            report: { self.report($0, on: $1) },
-            nextIdentifier: { [dependencies = self.dependencies] in dependencies.nextRun().text }
-        )
-    }
-
     /// Smaller clock adjustments are routine and are ignored.
     private static let minClockJump = Milliseconds.seconds(30)
 
-    /// Gives the monitor an event every second, and pings the service manager's watchdog when it has been handled.
-    private func beat() async {
+    /// Gives the monitors an event twice a second, and pings the service manager's watchdog while they handle them.
+    private func tick() async {
         let manager = self.dependencies.manager
         let monitors = self.monitors
         var isReady = false
         var files = FileState(self.dependencies.source.map { $0.loaded ?? $0.state() } ?? "")
-        var marks = monitors.map { _ in MonitorCheckpoint() }
+        var marks = monitors.map { _ in ClusterMonitor.Checkpoint() }
         var knownOffset = Milliseconds.zero
         var isDiscoveryFailing = false
         var missingVoters: [String] = []
@@ -396,9 +277,9 @@ package struct Daemon: Sendable {
                 return
             }
             for index in monitors.indices {
-                await monitors[index].leave(&marks[index])
+                await monitors[index].checkpoint(&marks[index])
             }
-            let healthProblem = monitors.lazy.compactMap(\.healthProblem).first
+            let healthProblem = self.healthProblem
             if healthProblem == nil, !isReady {
                 let nodes = self.engine.configuration.spanningInventory.nodes.count { $0.monitor != nil }
                 isReady = true
@@ -409,39 +290,20 @@ package struct Daemon: Sendable {
             }
         }
     }
+}
 
-    private func note(_ event: MonitorEvent, _ machine: MonitorMachine) {
-        let now = self.now
-        self.daemonHealth.update { reading in
-            reading.handled = now
-            reading.waitingAlerts = machine.waitingAlerts
-            reading.crowdedRunbooks = machine.crowdedRunbooks
-            reading.connectivityProblem = machine.connectivityProblem
-            reading.hasProbedAllNodes = machine.hasProbedAllNodes
-            reading.hasProbedAllSinceStart = reading.hasProbedAllSinceStart || machine.hasProbedAllNodes
-            reading.timesHandled = machine.timesHandled
-            reading.lastRound = machine.lastRound
-            switch event {
-            case .alerted(let alerts, _): reading.arriving -= alerts.count
-            case .healthChecked: reading.healthChecked = now
-            case .froze: reading.isFrozen = true
-            case .thawed: reading.isFrozen = false
-            case .clockReached:
-                reading.conditions = machine.memory
-                reading.decisions = machine.history.decisions
-            default: break
-            }
-        }
-        if case .healthChecked(let reports, _, _) = event, self.scope != .spanning {
-            for report in reports {
-                if let node = report.target, let health = machine.health(of: node) {
-                    self.metrics.isNow(node, health)
-                }
-            }
-        }
-    }
+extension Daemon: Reporter {
+    var logger: Logger { self.dependencies.logger }
+    var label: String? { nil }
+    var clusterKey: String? { nil }
+}
 
-    var now: Instant {
-        self.engine.clock.now
+extension Daemon: AttachedDaemon {
+    package var attachedMonitors: [any AttachedMonitor] { self.monitors }
+    package var loadedRunbooks: [LoadedRunbook] { self.mainMonitor.current.loaded }
+    package var nodeHealth: [String: HealthModel.Health] { self.nodeHealthTable.all }
+
+    package func nextRun() -> RunID {
+        self.dependencies.nextRun()
     }
 }

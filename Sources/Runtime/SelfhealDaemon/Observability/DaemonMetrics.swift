@@ -66,7 +66,6 @@ package final class DaemonMetrics: Sendable {
         /// The monitors, sorted by node and then by name.
         var monitors: [Monitor] = []
         var healthChecks: [Monitor: HealthCheckCounts] = [:]
-        var health: [String: HealthModel.Health] = [:]
         var attempts: [Recovery: Int] = [:]
         var successes: [Recovery: Int] = [:]
         var runs: [Runbook: [String: Int]] = [:]
@@ -126,7 +125,6 @@ package final class DaemonMetrics: Sendable {
             state.nodes = watched.map(\.name.text).sorted()
             let types = watched.map { ($0.name.text, $0.roles.first ?? "node") }
             state.types = Dictionary(types) { first, _ in first }
-            state.health = state.health.filter { state.types[$0.key] != nil }
         }
     }
 
@@ -170,19 +168,6 @@ package final class DaemonMetrics: Sendable {
     func healthChecked(at node: NodeName, by monitor: String, for seconds: Double) {
         let key = Monitor(node: node.text, name: monitor)
         self.state.withLock { $0.healthChecks[key]?.add(seconds) }
-    }
-
-    /// The health of the nodes that have been probed, by name.
-    var health: [String: HealthModel.Health] {
-        self.state.withLock { $0.health }
-    }
-
-    func isNow(_ node: NodeName, _ health: HealthModel.Health) {
-        self.state.withLock { state in
-            if state.types[node.text] != nil {
-                state.health[node.text] = health
-            }
-        }
     }
 
     func attempted(_ effect: EffectClass, on node: NodeName?) {
@@ -240,6 +225,7 @@ package final class DaemonMetrics: Sendable {
         /// Whether each cluster is frozen; empty if there is only one.
         var clusters: [(name: String, isFrozen: Bool)] = []
         var channels: [ChannelHealth] = []
+        var nodeHealth: [String: HealthModel.Health] = [:]
     }
 
     func text(_ moment: Moment) -> String {
@@ -266,7 +252,7 @@ package final class DaemonMetrics: Sendable {
             "1 if the node is up, 0 if it is down, -1 if its health is unknown."
         )
         for node in state.nodes {
-            if let health = state.health[node], let type = state.types[node] {
+            if let health = moment.nodeHealth[node], let type = state.types[node] {
                 let value: Double = health == .up ? 1 : health == .down ? 0 : -1
                 page.sample(
                     "kafka_healing_node_health_status",

@@ -7,12 +7,11 @@ import RunPlan
 import RunStorage
 import RunVocabulary
 import SelfhealEngine
-import Synchronization
 import SystemIO
 
 /// Stores the alerts of a request and passes them to the monitor.
 extension HTTPRoutes {
-    typealias Wanted = (runbook: String, alert: Alert)
+    typealias Wanted = ClusterMonitor.RoutedAlert
 
     /// Accepts the readable alerts of an authenticated message in Alertmanager's format.
     func takeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
@@ -76,9 +75,8 @@ extension HTTPRoutes {
             }
             for (monitor, own) in zip(self.monitors, routed) {
                 for batch in Self.batches(of: own) {
-                    let admitted = try await monitor.admit(batch)
-                    let new = admitted.isEmpty ? 0 : try await monitor.store(admitted)
-                    (taken, known) = (taken + new, known + admitted.count - new)
+                    let (new, duplicates) = try await monitor.receive(batch)
+                    (taken, known) = (taken + new, known + duplicates)
                 }
             }
         } catch {
@@ -111,49 +109,6 @@ extension HTTPRoutes {
     private func send(_ event: MonitorEvent) {
         for monitor in self.monitors {
             monitor.inbox.yield(.event(event))
-        }
-    }
-}
-
-extension Daemon {
-    fileprivate typealias Wanted = HTTPRoutes.Wanted
-
-    /// Reserves room in the queue and returns the alerts that got it; duplicates always do.
-    ///
-    /// If the batch does not fit, the new alerts of each runbook are admitted or refused together.
-    fileprivate func admit(_ batch: [Wanted]) async throws -> [Wanted] {
-        guard !self.daemonHealth.admit(batch.map(\.runbook)) else {
-            return batch
-        }
-        let pairs = Array(zip(batch, try await self.engine.hasAccepted(batch, in: self.scope)))
-        let new = Dictionary(grouping: pairs.filter { !$1 }.map(\.0.runbook)) { $0 }
-        let fitting = Set(new.keys.sorted().filter { self.daemonHealth.admit(new[$0, default: []]) })
-        let admitted = pairs.filter { $1 || fitting.contains($0.runbook) }.map(\.0)
-        self.daemonHealth.update { $0.arriving += pairs.count { $1 } }
-        return admitted
-    }
-
-    /// Stores admitted alerts and returns the number of new ones.
-    fileprivate func store(_ wanted: [Wanted]) async throws -> Int {
-        let isHandedOver = Atomic(false)
-        do {
-            // The monitor decides while the alerts are being written, so a run that answers one shares its flush.
-            let taken = try await self.engine.take(wanted, in: self.scope) { taken in
-                isHandedOver.store(true, ordering: .relaxed)
-                self.daemonHealth.update { $0.arriving -= wanted.count - taken.count }
-                if !taken.isEmpty {
-                    self.inbox.yield(.event(.alerted(taken, at: self.now)))
-                }
-            }
-            if taken.count < wanted.count {
-                self.inbox.yield(.event(.repeated(wanted.map(\.alert), at: self.now)))
-            }
-            return taken.count
-        } catch {
-            if !isHandedOver.load(ordering: .relaxed) {
-                self.daemonHealth.update { $0.arriving -= wanted.count }
-            }
-            throw error
         }
     }
 }

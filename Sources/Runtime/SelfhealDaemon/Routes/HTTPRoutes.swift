@@ -4,6 +4,7 @@
 import Console
 import ControlAPI
 import HTTPService
+import Logging
 import Monitoring
 import Notifications
 import Peers
@@ -19,14 +20,20 @@ import WebAPI
 ///
 /// A sender is authenticated before its message is parsed, and a 200 response means that the message is durable.
 struct HTTPRoutes: Sendable {
-    let engine: Engine
-    /// The daemon's monitors, that of the default cluster first.
-    let monitors: [Daemon]
-    let metrics: DaemonMetrics
-    let log: @Sendable (_ event: String, _ message: String, _ fields: [JSONMember]) -> Void
+    let daemon: Daemon
+
+    var engine: Engine { self.daemon.engine }
+    var monitors: [ClusterMonitor] { self.daemon.monitors }
+    var metrics: DaemonMetrics { self.daemon.metrics }
+
+    func log(_ event: String, _ message: String, _ fields: [JSONMember]) {
+        self.daemon.log(.error, event, message, fields)
+    }
+
     /// Notifies `watch.channels`, unless they were notified on the same topic a short time ago.
-    let report: @Sendable (MonitorNotice, _ topic: String) -> Void
-    let nextIdentifier: @Sendable () -> String
+    func report(_ notice: MonitorNotice, _ topic: String) {
+        self.daemon.mainMonitor.report(notice, on: topic)
+    }
 
     /// The allowed clock skew in seconds.
     ///
@@ -77,7 +84,7 @@ struct HTTPRoutes: Sendable {
     }
 
     @concurrent private func page() async -> HTTPAnswer {
-        let readings = self.monitors.map(\.daemonHealth.now)
+        let readings = self.monitors.map(\.health.now)
         let clusters = zip(self.monitors, readings).filter { $0.0.scope != .spanning }
         let text = self.metrics.text(
             DaemonMetrics.Moment(
@@ -86,38 +93,34 @@ struct HTTPRoutes: Sendable {
                 heartbeat: Double(readings.map(\.handled.milliseconds).min() ?? 0) / 1_000,
                 lastRound: clusters.compactMap(\.1.lastRound).min().map { Double($0.milliseconds) / 1_000 },
                 clusters: clusters.compactMap { monitor, reading in monitor.label.map { ($0, reading.isFrozen) } },
-                channels: (try? await self.engine.channelHealth()) ?? []
+                channels: (try? await self.engine.channelHealth()) ?? [],
+                nodeHealth: self.daemon.nodeHealth
             )
         )
         var runs = MetricsPage(clusters: [:])
         runs.openRuns((try? await self.engine.openRunCounts()) ?? [:])
         var instances = MetricsPage(clusters: [:])
         instances.leader(true)
-        self.monitors[0].writeDebugMetrics(to: &instances)
-        if let followers = self.monitors[0].dependencies.followers {
+        self.daemon.writeDebugMetrics(to: &instances)
+        if let followers = self.daemon.followers {
             instances.sharedProbes(followers.probes.counts)
         }
         return HTTPAnswer(200, text + runs.text + instances.text, contentType: MetricsPage.contentType)
     }
 
-    /// The reason that the daemon is unhealthy, or `nil`.
-    var healthProblem: String? {
-        self.monitors.lazy.compactMap(\.healthProblem).first
-    }
-
     private func health() -> HTTPAnswer {
-        self.healthProblem.map { HTTPAnswer(503, $0 + "\n") } ?? HTTPAnswer(200, "the daemon is healthy\n")
+        self.daemon.healthProblem.map { HTTPAnswer(503, $0 + "\n") } ?? HTTPAnswer(200, "the daemon is healthy\n")
     }
 
     private func readiness() -> HTTPAnswer {
-        if let healthProblem = self.healthProblem {
+        if let healthProblem = self.daemon.healthProblem {
             return HTTPAnswer(503, healthProblem + "\n")
         }
         // Only clients that were already connected can receive this.
-        if let listenerProblem = self.monitors[0].daemonHealth.now.listenerProblem {
+        if let listenerProblem = self.daemon.health.now.listenerProblem {
             return HTTPAnswer(503, listenerProblem + "\n")
         }
-        return self.monitors.allSatisfy(\.daemonHealth.now.hasProbedAllNodes)
+        return self.monitors.allSatisfy(\.health.now.hasProbedAllNodes)
             ? HTTPAnswer(200, "all nodes have been probed\n")
             : HTTPAnswer(503, "some nodes have not been probed yet\n")
     }
@@ -164,7 +167,7 @@ struct HTTPRoutes: Sendable {
         // A replayed message has the same signature, so the signature serves as its deduplication key.
         case .signature: identifier = request.header(Self.signatureHeader) ?? ""
         case .token, .open:
-            identifier = request.header("idempotency-key").map { Alert.keyPrefix + $0 } ?? self.nextIdentifier()
+            identifier = request.header("idempotency-key").map { Alert.keyPrefix + $0 } ?? self.daemon.nextRun().text
         }
         guard identifier.utf8.count <= 100, !identifier.utf8.contains(0) else {
             return self.refused(request, HTTPAnswer(400, "an Idempotency-Key can have at most 96 bytes\n"))

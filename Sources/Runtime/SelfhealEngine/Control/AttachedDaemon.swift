@@ -5,52 +5,38 @@ package import Monitoring
 package import RunPlan
 package import RunVocabulary
 
-/// The callbacks through which an engine talks to its daemon.
-package struct AttachedDaemon: Sendable {
+/// The daemon of an engine.
+package protocol AttachedDaemon: Sendable {
+    /// The monitors, that of the default cluster first.
+    var attachedMonitors: [any AttachedMonitor] { get }
+    /// The runbooks that operators may start by name.
+    var loadedRunbooks: [LoadedRunbook] { get }
+    /// The health of the nodes that have been probed, by name.
+    var nodeHealth: [String: HealthModel.Health] { get }
+    func nextRun() -> RunID
+}
+
+/// One of the daemon's monitors.
+package protocol AttachedMonitor: Sendable {
+    var scope: MonitorScope { get }
+    /// The ``Inventory/home`` of each cluster whose freeze stops its triggers.
+    var clusterKeys: [String?] { get }
     /// Explains why runbooks did or did not start.
     ///
     /// Returns `nil` for a runbook that is not watched, or if none is.
-    let explain: @Sendable (_ runbook: String?) async -> String?
+    func explain(_ runbook: String?) async -> String?
     /// Returns the reason that an approved run must not start, or `nil`.
-    let admit: @Sendable (RunID) async -> String?
+    func admit(_ run: RunID) async -> String?
     /// Returns the reason that our own connectivity is suspect, or `nil`.
-    let connectivityProblem: @Sendable () async -> String?
+    func connectivityProblem() async -> String?
     /// Called once a freeze or its end is durable.
-    let changed: @Sendable (Freeze?, PersonName) -> Void
+    func freezeChanged(to freeze: Freeze?, by person: PersonName)
     /// Called when an ended run has no doubts left.
-    let settled: @Sendable (RunID) -> Void
-    /// Whether this exact plan is one of the watched runbooks.
-    let watches: @Sendable (Plan) -> Bool
-    let nextRun: @Sendable () -> RunID
-    /// Submits a manual run, and returns whether the daemon accepted it.
-    let execute: @Sendable (ManualRun) -> Bool
-
-    /// Returns the homes of the clusters whose freezes stop its triggers.
-    package var homes: @Sendable () -> [String?] = { [nil] }
-    /// Returns the runbooks that operators may start by name, for all monitors.
-    package var runbooks: @Sendable () -> [LoadedRunbook] = { [] }
-    /// Returns the health of the nodes that have been probed, by name, for all monitors.
-    package var health: @Sendable () -> [String: HealthModel.Health] = { [:] }
-
-    package init(
-        explain: @escaping @Sendable (_ runbook: String?) async -> String?,
-        admit: @escaping @Sendable (RunID) async -> String?,
-        connectivityProblem: @escaping @Sendable () async -> String?,
-        changed: @escaping @Sendable (Freeze?, PersonName) -> Void,
-        settled: @escaping @Sendable (RunID) -> Void,
-        watches: @escaping @Sendable (Plan) -> Bool,
-        nextRun: @escaping @Sendable () -> RunID,
-        execute: @escaping @Sendable (ManualRun) -> Bool
-    ) {
-        self.explain = explain
-        self.admit = admit
-        self.connectivityProblem = connectivityProblem
-        self.changed = changed
-        self.settled = settled
-        self.watches = watches
-        self.nextRun = nextRun
-        self.execute = execute
-    }
+    func settled(_ run: RunID)
+    /// Returns whether this exact plan is one of the watched runbooks.
+    func watches(_ plan: Plan) -> Bool
+    /// Submits a manual run, and returns whether the monitor accepted it.
+    func submit(_ run: ManualRun) -> Bool
 }
 
 /// A runbook that the daemon has loaded.

@@ -9,7 +9,7 @@ import RunVocabulary
 struct DrivenRun: ReachableRun {
     let handle: RunDriver.Handle
     let locks: LockManager
-    let watch: AttachedDaemon?
+    let monitor: (any AttachedMonitor)?
 
     var id: RunID {
         self.handle.run
@@ -27,7 +27,7 @@ struct DrivenRun: ReachableRun {
     }
 
     func prepareToBegin() async throws -> String? {
-        if let obstacle = await self.watch?.admit(self.id) {
+        if let obstacle = await self.monitor?.admit(self.id) {
             return obstacle
         }
         return try await self.locks.begin(self.id)

@@ -27,7 +27,7 @@ extension Engine: ControlAPI {
                     try await self.apply(request, as: principal, to: run)
                 }
             if case .settled = result, self.handle(of: run) == nil, await !self.hasLeftDoubt(run) {
-                for monitor in self.watch.withLock({ $0 }).values {
+                for monitor in self.daemon?.attachedMonitors ?? [] {
                     monitor.settled(run)
                 }
             }
@@ -58,7 +58,7 @@ extension Engine: ControlAPI {
         if case .debug(let request) = request {
             return try await self.debug(request, as: principal)
         }
-        if case .why(let runbook, let cluster) = request, self.monitor(.main) != nil {
+        if case .why(let runbook, let cluster) = request, self.daemon != nil {
             var scope = Permission.Scope.allClusters
             if cluster != nil || !self.configuration.hasSeveralClusters,
                 let selected = try? self.configuration.cluster(named: cluster)
@@ -70,10 +70,10 @@ extension Engine: ControlAPI {
         }
         do {
             return try await self.freezes.perform(request, as: principal, in: self.configuration) { old, new in
-                for monitor in self.watch.withLock({ $0 }).values {
-                    let homes = monitor.homes()
+                for monitor in self.daemon?.attachedMonitors ?? [] {
+                    let homes = monitor.clusterKeys
                     if new.freeze(of: homes) != old.freeze(of: homes) {
-                        monitor.changed(new.freeze(of: homes), principal.name)
+                        monitor.freezeChanged(to: new.freeze(of: homes), by: principal.name)
                     }
                 }
             }
@@ -97,7 +97,7 @@ extension Engine: ControlAPI {
         let home = try configuration.cluster(named: name).inventory.home
         var lines: [String] = []
         for scope in configuration.monitorScopes {
-            guard let monitor = self.monitor(scope), name == nil || monitor.homes().contains(home),
+            guard let monitor = self.monitor(scope), name == nil || monitor.clusterKeys.contains(home),
                 let text = await monitor.explain(runbook)
             else {
                 continue

@@ -43,8 +43,8 @@ extension Engine {
         do throws(ControlFailure) {
             let configuration = try self.configuration.cluster(named: order.cluster)
             let isSpanning = configuration.hasSeveralClusters && order.plan.spansClusters
-            guard self.monitor(.main) != nil,
-                let watch = self.monitor(isSpanning ? .spanning : .cluster(configuration.inventory.home))
+            guard let daemon = self.daemon,
+                let monitor = self.monitor(isSpanning ? .spanning : .cluster(configuration.inventory.home))
             else {
                 throw ControlFailure(
                     .noDaemon,
@@ -53,10 +53,10 @@ extension Engine {
             }
             let binding = try await self.bind(
                 order,
-                named: id ?? watch.nextRun(),
+                named: id ?? daemon.nextRun(),
                 for: principal,
                 in: configuration,
-                watch
+                monitor
             )
             let run = ManualRun(
                 binding: binding,
@@ -64,7 +64,7 @@ extension Engine {
                 isAnyway: order.isAnyway,
                 follower: follower
             )
-            guard watch.execute(run) else {
+            guard monitor.submit(run) else {
                 throw ControlFailure(.unavailable, "the daemon is shutting down; try again after its restart")
             }
         } catch {
@@ -81,7 +81,7 @@ extension Engine {
         named id: RunID,
         for principal: Principal,
         in configuration: SelfhealConfiguration,
-        _ watch: AttachedDaemon
+        _ monitor: any AttachedMonitor
     ) async throws(ControlFailure) -> RunBinding {
         try principal.requireOperator()
         try principal.require(.start, on: order.plan.runbook, in: .anyCluster)
@@ -90,7 +90,7 @@ extension Engine {
             throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))
         }
         // An arbitrary runbook can do anything that the engine's user can, so socket access is not enough.
-        guard principal.isPrivileged || watch.watches(settled.plan) else {
+        guard principal.isPrivileged || monitor.watches(settled.plan) else {
             throw ControlFailure(
                 .forbidden,
                 "'\(order.plan.runbook)' is not watched or differs from the watched version, so only the "

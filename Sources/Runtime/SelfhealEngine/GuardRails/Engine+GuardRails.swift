@@ -34,7 +34,7 @@ extension Engine {
             probes: AdmissionProbes(self.probeRunner, in: binding.inventory, timeout: watch.timeout),
             limits: { self.configuration.watch.touch },
             freeze: { try await self.freeze(of: clusters.homes(changedBy: $0, in: binding.inventory)) },
-            connectivityProblem: self.monitor(clusters.scope)?.connectivityProblem,
+            connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },
             lease: self.lease
         )
     }

@@ -38,7 +38,7 @@ extension Engine: RemoteControl {
 
     package func nodes(as principal: Principal) async throws(ControlFailure) -> [NodeStatus] {
         try principal.require(.read, on: Self.nodesResource, in: .anyCluster)
-        let health = self.monitor(.main)?.health() ?? [:]
+        let health = self.daemon?.nodeHealth ?? [:]
         let readable = self.configuration.clusters.filter {
             principal.may(.read, on: Self.nodesResource, in: .cluster($0.clusterName))
         }
@@ -87,7 +87,7 @@ extension Engine: RemoteControl {
         }
         return ChangeFeed.Snapshot(
             runs: runs,
-            health: self.monitor(.main)?.health() ?? [:],
+            health: self.daemon?.nodeHealth ?? [:],
             freezes: try await self.freezes.current()
         )
     }

@@ -17,7 +17,7 @@ extension Engine {
 
     /// The loaded runbooks; one that serves several clusters is listed once for each.
     private var loadedRunbooks: [LoadedRunbook] {
-        self.monitor(.main)?.runbooks() ?? []
+        self.daemon?.loadedRunbooks ?? []
     }
 
     package func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry] {
@@ -92,7 +92,7 @@ extension Engine {
         guard (1...KeyedStarts.keyLimit).contains(idempotencyKey?.utf8.count ?? 1) else {
             throw ControlFailure(.invalid, "an idempotency key has 1 to \(KeyedStarts.keyLimit) bytes")
         }
-        guard let fresh = self.monitor(.main)?.nextRun() else {
+        guard let fresh = self.daemon?.nextRun() else {
             throw .noDaemon
         }
         return try await ControlFailure.describing {

@@ -11,28 +11,11 @@ import SelfhealEngine
 import Synchronization
 
 /// Reports failures that would otherwise reach only the log.
-extension Daemon {
+extension ClusterMonitor {
     /// Queues a notice for `watch.channels`, at most once per ``NoticeThrottle/pause`` for each topic.
     func report(_ notice: MonitorNotice, on topic: String, avoiding channels: [String] = []) {
         if self.throttle.allows(topic, at: self.now) {
             self.inbox.yield(.report(notice, avoiding: channels))
-        }
-    }
-
-    /// Logs and counts the deliveries that had a problem.
-    func record(_ deliveries: [Delivery], of run: RunID? = nil) {
-        for delivery in deliveries {
-            guard let problem = delivery.problem else {
-                continue
-            }
-            self.metrics.deliveryFailed(on: delivery.channel)
-            self.log(
-                .error,
-                "notice_failed",
-                "channel '\(delivery.channel)' "
-                    + "\(delivery.failure == nil ? "missed a recipient" : "could not be notified"): \(problem)",
-                [JSONMember("channel", .string(delivery.channel))] + (run.map { self.about($0.text) } ?? [])
-            )
         }
     }
 

@@ -7,7 +7,7 @@ import RunPlan
 import RunVocabulary
 
 /// Formats the monitor's state for `why` and for the log.
-extension Daemon {
+extension ClusterMonitor {
     func explain(_ machine: MonitorMachine, _ runbook: String?) -> String? {
         guard let runbook else {
             let names = machine.watchedRunbooks
@@ -99,14 +99,5 @@ extension Daemon {
                 notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? []
             )
         }
-    }
-
-    func about(_ run: String) -> [JSONMember] {
-        [JSONMember("run", .string(run))]
-    }
-
-    func log(_ level: Logger.Level, _ event: String, _ message: String, _ subject: [JSONMember] = []) {
-        let cluster = self.label.map { [JSONMember("cluster", .string($0))] } ?? []
-        self.dependencies.logger.log(level, event: event, self.labelled(message), fields: subject + cluster)
     }
 }

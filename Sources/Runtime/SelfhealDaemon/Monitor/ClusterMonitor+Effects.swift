@@ -11,8 +11,8 @@ import SelfhealConfiguration
 import SelfhealEngine
 
 /// Executes the effects of the monitor machine.
-extension Daemon {
-    func follow(_ effect: MonitorEffect, _ probeSources: ProbeSources, _ work: inout DiscardingTaskGroup) {
+extension ClusterMonitor {
+    func perform(_ effect: MonitorEffect, _ probeSources: ProbeSources, _ work: inout DiscardingTaskGroup) {
         switch effect {
         case .healthCheck(let node, let monitor):
             work.addTask(executorPreference: probeSources.executor) {
@@ -21,13 +21,13 @@ extension Daemon {
         // Start immediately, so that the run is persisted without waiting for another thread.
         case .start(let launch): work.addImmediateTask { await self.start(launch) }
         case .execute(let run):
-            if let manualRuns = self.manualRuns.take(run) {
-                work.addTask { await self.execute(manualRuns) }
+            if let manualRun = self.manualRuns.take(run) {
+                work.addTask { await self.execute(manualRun) }
             }
         case .decline(let run, let reason): self.manualRuns.take(run)?.decline(reason)
         case .accept(let runRequests):
             // Update this before handling anything else, so that pending occurrences do not count as handled.
-            self.daemonHealth.update { reading in
+            self.health.update { reading in
                 reading.timesArriving += 1
                 reading.arriving += runRequests.count
             }
@@ -65,7 +65,7 @@ extension Daemon {
     }
 
     /// Releases the flush of the new alerts for which no run or answer is about to be persisted.
-    func leaveWaiting(_ alerts: [AcceptedAlert], but effects: [MonitorEffect]) {
+    func releaseFlush(of alerts: [AcceptedAlert], unlessAnsweredBy effects: [MonitorEffect]) {
         let answered = effects.flatMap { effect -> [Int64] in
             switch effect {
             case .start(let launch): launch.alert.map { [$0.number] } ?? []
@@ -105,34 +105,6 @@ extension Daemon {
                 self.about(run.text)
             )
         }
-    }
-
-    func log(_ notice: MonitorNotice) {
-        self.log(.warning, "notice", notice.message, notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? [])
-    }
-
-    func notify(_ notice: MonitorNotice) async {
-        self.log(notice)
-        await self.deliver(notice)
-    }
-
-    /// Logs and counts a notice that was queued together with its cause.
-    func logQueued(_ notice: MonitorNotice) {
-        self.log(notice)
-        self.metrics.notified()
-    }
-
-    /// Queues a notice that has already been logged.
-    func deliver(_ notice: MonitorNotice) async {
-        self.metrics.notified()
-        await self.queue(notice, as: .daemon)
-    }
-
-    private func queue(_ notice: MonitorNotice, as origin: OutboxRow.Origin) async {
-        var notice = notice
-        notice.message = self.labelled(notice.message)
-        notice.incident = notice.incident.map(self.incident)
-        await self.engine.announce(notice, as: origin, cluster: self.scope.home)
     }
 
     /// Resolves the connectivity problem after the notice that it is over, which would otherwise reopen it.

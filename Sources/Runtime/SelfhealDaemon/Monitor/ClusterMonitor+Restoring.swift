@@ -8,42 +8,8 @@ import SelfhealConfiguration
 import SelfhealEngine
 import SystemIO
 
-/// Prepares the monitor of one cluster, and relates it to the others.
-extension Daemon {
-    /// The current configuration with this monitor's nodes.
-    var configuration: SelfhealConfiguration {
-        self.engine.configuration.seen(by: self.scope)
-    }
-
-    /// All monitors, if this is the default cluster's.
-    var monitors: [Daemon] {
-        var own = self
-        own.label = self.engine.configuration.label(of: self.scope)
-        return [own] + self.others
-    }
-
-    /// This value for work that concerns no single cluster.
-    var unlabelled: Daemon {
-        var copy = self
-        copy.label = nil
-        return copy
-    }
-
-    /// Returns a message with the monitor's cluster in front, if there are several.
-    func labelled(_ message: String) -> String {
-        self.label.map { "[\($0)] \(message)" } ?? message
-    }
-
-    /// The reason that this monitor is unhealthy, or `nil`.
-    var healthProblem: String? {
-        let configuration = self.pacedConfiguration
-        return self.daemonHealth.now.healthProblem(
-            at: self.now,
-            nodes: configuration.inventory.nodes.count { $0.monitor != nil },
-            staleAfter: configuration.watch.lifetime(watching: configuration.inventory)
-        ).map(self.labelled)
-    }
-
+/// Gives the monitor machine its stored state, and changed configurations.
+extension ClusterMonitor {
     /// Returns the machine with the state that the previous daemon stored.
     func restoredMachine() async throws -> MonitorMachine {
         let (configuration, scope) = (self.configuration, self.scope)
@@ -64,20 +30,18 @@ extension Daemon {
         machine.lockConflicts = await self.lockConflicts()
         machine.inherit(try await self.engine.conditions(in: scope), at: self.now)
         machine.history = DecisionHistory(try await self.engine.decisions(on: machine.watchedRunbooks, in: scope))
-        self.daemonHealth.update { [freeze = machine.freeze] in $0.isFrozen = freeze != nil }
+        self.health.update { [freeze = machine.freeze] in $0.isFrozen = freeze != nil }
         return machine
     }
 
-    /// Attaches the monitor to the engine.
-    func attach() async throws {
-        self.listen()
-        // An operator may have frozen or unfrozen since the machine was restored.
+    /// Takes over a freeze that changed after the machine was restored and before the daemon was attached.
+    func catchUp() async throws {
         let freeze = try await self.engine.freeze(of: self.current.homes)
-        if (freeze != nil) != self.daemonHealth.now.isFrozen {
+        if (freeze != nil) != self.health.now.isFrozen {
             self.inbox.yield(.event(self.event(for: freeze)))
         }
         let now = self.now
-        self.daemonHealth.update { reading in
+        self.health.update { reading in
             reading.handled = now
             reading.healthChecked = now
         }
@@ -107,5 +71,27 @@ extension Daemon {
             cluster: self.label,
             channels: configuration.channels.map(\.name)
         )
+    }
+
+    /// Gives the machine its part of the engine's new configuration.
+    func reconfigure(_ machine: inout MonitorMachine) async -> [MonitorEffect] {
+        let configuration = self.pacedConfiguration
+        self.times.keep(configuration.inventory)
+        var effects: [MonitorEffect] = []
+        // Lost nodes cause a freeze, and the runbooks may now select from other clusters.
+        if let freezes = try? await self.engine.activeFreezes(),
+            case let freeze = freezes.freeze(of: self.current.homes), freeze != machine.freeze
+        {
+            self.health.update { $0.isFrozen = freeze != nil }
+            effects = machine.handle(self.event(for: freeze))
+        }
+        return effects
+            + machine.reconfigure(
+                settings: configuration.watch,
+                inventory: configuration.inventory,
+                runbooks: self.current.watched,
+                zones: SystemZones.book(for: self.current.watched.map(\.plan), configuration.watch),
+                at: self.now
+            )
     }
 }

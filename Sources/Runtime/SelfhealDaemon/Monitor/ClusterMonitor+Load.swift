@@ -10,7 +10,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 
 /// Polls the cluster's load if a load rule is configured.
-extension Daemon {
+extension ClusterMonitor {
     func readLoad() async {
         while !Task.isCancelled {
             let settings = self.configuration.watch

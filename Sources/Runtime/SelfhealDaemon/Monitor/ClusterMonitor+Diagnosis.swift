@@ -10,7 +10,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 
 /// Diagnoses the nodes of a triggered run while the run proceeds.
-extension Daemon {
+extension ClusterMonitor {
     /// Queues the diagnosis and returns at once.
     func requestDiagnosis(of binding: RunBinding) {
         guard self.dependencies.diagnose != nil, self.engine.configuration.diagnosis.isAutomatic else {
@@ -24,7 +24,7 @@ extension Daemon {
     }
 
     func diagnose(_ binding: RunBinding) async {
-        let health = self.metrics.health
+        let health = self.nodeHealthTable.all
         var diagnosis: Diagnosis?
         do {
             diagnosis = try await self.dependencies.diagnose?(binding, self.engine.configuration) {

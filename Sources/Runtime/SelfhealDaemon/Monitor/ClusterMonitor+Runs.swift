@@ -12,7 +12,7 @@ import SelfhealEngine
 import Synchronization
 
 /// Starts and drives triggered and manual runs.
-extension Daemon {
+extension ClusterMonitor {
     func start(_ launch: Launch) async {
         let name = launch.plan.runbook
         let subject = launch.subject
@@ -28,7 +28,7 @@ extension Daemon {
             requestedBy: Engine.daemonName,
             requesterMayApprove: configuration.requesterMayApprove
         )
-        let isFounded = Atomic(false)
+        let isPersisted = Atomic(false)
         let observer = self.observer(of: run, name)
         do {
             let outcome = try await self.engine.begin(
@@ -39,7 +39,7 @@ extension Daemon {
                 observer: observer,
                 waitsForLock: self.waits(of: run)
             ) {
-                isFounded.store(true, ordering: .relaxed)
+                isPersisted.store(true, ordering: .relaxed)
                 self.inbox.yield(.event(.runBegan(run, runbook: name, subject: subject, at: self.now)))
                 self.log(
                     .warning,
@@ -51,7 +51,7 @@ extension Daemon {
             }
             await self.ended(run, of: name, outcome)
             self.logFailure(observer)
-        } catch  where !isFounded.load(ordering: .relaxed) {
+        } catch  where !isPersisted.load(ordering: .relaxed) {
             let reason = EngineError(describing: error).message
             self.log(
                 .error,
@@ -72,14 +72,14 @@ extension Daemon {
     func drive(
         _ run: RunID,
         of runbook: String,
-        for manualRuns: ManualRun? = nil
+        for manualRun: ManualRun? = nil
     ) async -> Result<RunOutcome, EngineError> {
         let observer = self.observer(of: run, runbook)
         do {
             let outcome = try await self.engine.drive(
                 run,
-                observer: manualRuns.map { CombinedObserver(first: observer, second: $0.follower) } ?? observer,
-                despiteDoubt: manualRuns?.isAnyway ?? false,
+                observer: manualRun.map { CombinedObserver(first: observer, second: $0.follower) } ?? observer,
+                despiteDoubt: manualRun?.isAnyway ?? false,
                 waitsForLock: self.waits(of: run)
             )
             await self.ended(run, of: runbook, outcome)

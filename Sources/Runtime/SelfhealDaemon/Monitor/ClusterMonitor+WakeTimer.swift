@@ -5,7 +5,7 @@ import Monitoring
 import RunPorts
 import RunVocabulary
 
-extension Daemon {
+extension ClusterMonitor {
     /// Posts one event to the inbox at a given time.
     ///
     /// A timer that is too early is left to fire, and its handler sets the alarm again. Replacing the timer for each

@@ -13,33 +13,33 @@ import SelfhealEngine
 import Synchronization
 
 /// Executes manual runs.
-extension Daemon {
-    func execute(_ manualRuns: ManualRun) async {
-        let run = manualRuns.binding.run
-        let runbook = manualRuns.binding.plan.runbook
-        let person = manualRuns.binding.requestedBy
+extension ClusterMonitor {
+    func execute(_ manualRun: ManualRun) async {
+        let run = manualRun.binding.run
+        let runbook = manualRun.binding.plan.runbook
+        let person = manualRun.binding.requestedBy
         do {
-            try await self.engine.create(manualRuns.binding, source: manualRuns.source)
-            let freeze = try await self.engine.freeze(of: RunClusters(of: manualRuns.binding).homes)
+            try await self.engine.create(manualRun.binding, source: manualRun.source)
+            let freeze = try await self.engine.freeze(of: RunClusters(of: manualRun.binding).homes)
             self.log(
                 .warning,
                 "run_began",
                 "run \(run) of '\(runbook)' started, requested by \(person)",
                 self.about(run.text)
             )
-            manualRuns.follower.began(manualRuns.binding, freeze: freeze.map { $0.notice(after: $0.text) })
+            manualRun.follower.began(manualRun.binding, freeze: freeze.map { $0.notice(after: $0.text) })
         } catch {
             let reason = EngineError(describing: error).message
             self.log(.error, "start_failed", "'\(runbook)' could not start for \(person): \(reason)")
             self.inbox.yield(.event(.runEnded(run, .cancelled, at: self.now)))
-            manualRuns.decline(reason)
+            manualRun.decline(reason)
             return
         }
-        switch await self.drive(run, of: runbook, for: manualRuns) {
+        switch await self.drive(run, of: runbook, for: manualRun) {
         case .success(let outcome):
             let doubt = try? await self.engine.doubts(leftBy: run)
-            manualRuns.follower.end(.ended(outcome, doubt: doubt?.text))
-        case .failure(let error): manualRuns.follower.end(.stopped(because: error.message))
+            manualRun.follower.end(.ended(outcome, doubt: doubt?.text))
+        case .failure(let error): manualRun.follower.end(.stopped(because: error.message))
         }
     }
 }

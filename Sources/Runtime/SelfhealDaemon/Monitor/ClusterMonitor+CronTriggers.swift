@@ -8,20 +8,20 @@ import RunVocabulary
 import SelfhealEngine
 
 /// Persists cron occurrences before they have any effect, and checkpoints the monitor for the next daemon.
-extension Daemon {
+extension ClusterMonitor {
     /// The number of attempts to persist an occurrence, and the pause between them.
     private static let acceptAttempts = 10
     private static let acceptPause = Milliseconds.seconds(2)
 
     func accept(_ runRequests: [RunRequest]) async {
-        defer { self.daemonHealth.update { $0.timesArriving -= 1 } }
+        defer { self.health.update { $0.timesArriving -= 1 } }
         for attempt in 1...Self.acceptAttempts {
             do {
                 let taken = try await self.engine.take(
                     runRequests.map { (runbook: $0.runbook, alert: $0.alert) },
                     in: self.scope
                 )
-                self.daemonHealth.update { $0.arriving -= runRequests.count - taken.count }
+                self.health.update { $0.arriving -= runRequests.count - taken.count }
                 if !taken.isEmpty {
                     self.inbox.yield(.event(.alerted(taken, at: self.now)))
                 }
@@ -32,14 +32,14 @@ extension Daemon {
                 try? await Task.sleep(for: .milliseconds(Self.acceptPause.count), clock: .continuous)
             }
         }
-        self.daemonHealth.update { $0.arriving -= runRequests.count }
+        self.health.update { $0.arriving -= runRequests.count }
         let names = Set(runRequests.map(\.runbook)).sorted().joined(separator: ", ")
         let text = "The schedule of \(names) was due but could not be stored, so no run was started"
         await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text))
     }
 
     /// The state of the monitor's last checkpoint.
-    struct MonitorCheckpoint {
+    struct Checkpoint {
         static let pause = Duration.seconds(30)
 
         var isMissing = true
@@ -50,7 +50,7 @@ extension Daemon {
     }
 
     /// Persists the decisions that have changed.
-    private func leave(_ decisions: [String: [Decision]], _ mark: inout MonitorCheckpoint) async {
+    private func persist(_ decisions: [String: [Decision]], _ mark: inout Checkpoint) async {
         guard decisions != mark.decisions else {
             return
         }
@@ -67,8 +67,8 @@ extension Daemon {
     }
 
     /// Persists the time up to which all cron occurrences were handled, excluding those that are still being stored.
-    func leave(_ mark: inout MonitorCheckpoint) async {
-        let reading = self.daemonHealth.now
+    func checkpoint(_ mark: inout Checkpoint) async {
+        let reading = self.health.now
         if reading.conditions != mark.conditions, reading.timesHandled > Instant(milliseconds: 0) {
             mark.conditions = reading.conditions
             do {
@@ -78,9 +78,9 @@ extension Daemon {
                 self.log(.error, "store", "cannot store the state of the trigger conditions: \(reason)")
             }
         }
-        await self.leave(reading.decisions, &mark)
+        await self.persist(reading.decisions, &mark)
         guard reading.timesArriving == 0, reading.timesHandled > Instant(milliseconds: 0),
-            mark.isMissing || ContinuousClock.now - mark.last >= MonitorCheckpoint.pause
+            mark.isMissing || ContinuousClock.now - mark.last >= Checkpoint.pause
         else {
             return
         }

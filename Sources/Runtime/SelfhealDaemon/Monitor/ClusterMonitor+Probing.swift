@@ -11,7 +11,7 @@ import SelfhealEngine
 import Synchronization
 
 /// Runs each probe in its own task, and passes the results to the monitor in batches.
-extension Daemon {
+extension ClusterMonitor {
     /// The probe runner and the inventory, fetched from the engine once for many probes.
     ///
     /// It is a class so that each probe task retains a single reference.
@@ -29,11 +29,33 @@ extension Daemon {
         }
     }
 
+    /// The monitor's configuration with the intervals that are in effect.
+    ///
+    /// Facts expire after a multiple of the interval, so slower probes do not make nodes unknown.
+    var pacedConfiguration: SelfhealConfiguration {
+        var configuration = self.configuration
+        let factor = self.slowdown.factor
+        guard factor > 1 else {
+            return configuration
+        }
+        configuration.watch.every = configuration.watch.every * factor
+        configuration.inventory.nodes = configuration.inventory.nodes.map { node in
+            var node = node
+            node.monitors = node.monitors?.map { monitor in
+                var monitor = monitor
+                monitor.every = monitor.every.map { $0 * factor }
+                return monitor
+            }
+            return node
+        }
+        return configuration
+    }
+
     var probeSources: ProbeSources {
         let configuration = self.configuration
         let own = SharingProber(base: self.engine.monitors, answers: self.answers, settings: configuration.watch)
         var prober = self.dependencies.monitors ?? own
-        if let shared = self.dependencies.followers?.probes {
+        if let shared = self.sharedProbes {
             prober = InstanceProber(base: prober, shared: shared, settings: configuration.watch)
         }
         return ProbeSources(prober: prober, configuration: configuration)
@@ -66,6 +88,16 @@ extension Daemon {
             self.inbox.yield(.event(.healthChecked(reports, by: monitor, at: now)))
             self.spanningInbox?.yield(.event(.healthChecked(reports, by: monitor, at: now)))
         }
+    }
+}
+
+/// The factor by which the memory limit has lengthened one monitor's probe intervals.
+final class ProbeSlowdown: Sendable {
+    private let value = Atomic(1)
+
+    var factor: Int {
+        get { self.value.load(ordering: .relaxed) }
+        set { self.value.store(newValue, ordering: .relaxed) }
     }
 }
 

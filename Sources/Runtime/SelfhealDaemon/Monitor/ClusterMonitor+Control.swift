@@ -1,0 +1,56 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunVocabulary
+import SelfhealEngine
+
+/// Passes operators' requests from the engine to the monitor.
+extension ClusterMonitor: AttachedMonitor {
+    var clusterKeys: [String?] {
+        self.current.homes
+    }
+
+    func explain(_ runbook: String?) async -> String? {
+        await self.request(orIfStopped: nil) { .why(runbook, $0) }
+    }
+
+    func admit(_ run: RunID) async -> String? {
+        await self.request(orIfStopped: "the daemon is shutting down") { .admit(run, $0) }
+    }
+
+    func connectivityProblem() async -> String? {
+        await self.health.connectivityProblem()
+    }
+
+    func freezeChanged(to freeze: Freeze?, by person: PersonName) {
+        self.inbox.yield(.event(freeze.map { .froze($0, at: self.now) } ?? .thawed(by: person, at: self.now)))
+    }
+
+    func settled(_ run: RunID) {
+        self.inbox.yield(.event(.runSettled(run, at: self.now)))
+    }
+
+    func watches(_ plan: Plan) -> Bool {
+        self.current.watched.contains { $0.plan.digest == plan.digest }
+            || self.current.loaded.contains { $0.scope == nil && $0.plan.digest == plan.digest }
+    }
+
+    func submit(_ run: ManualRun) -> Bool {
+        if case .enqueued = self.inbox.yield(.manualRun(run)) { true } else { false }
+    }
+
+    /// Returns the reply of the monitor's task, or `fallback` if the task has ended and will not reply.
+    private func request(
+        orIfStopped fallback: String?,
+        _ input: (CheckedContinuation<String?, Never>) -> Input
+    ) async -> String? {
+        await withCheckedContinuation { caller in
+            if case .enqueued = self.inbox.yield(input(caller)) {
+                return
+            }
+            caller.resume(returning: fallback)
+        }
+    }
+}
