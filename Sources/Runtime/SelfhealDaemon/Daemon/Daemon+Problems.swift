@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import Outbox
 import RunVocabulary
 import SelfhealEngine
 import Synchronization
