@@ -257,22 +257,30 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "AuditLog", "CLinux", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "Escalations",
-                "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring",
-                "Notifications", "OIDCClient", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunCore",
-                "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunTracing",
-                "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SSHClient",
-                "SecretSources", "SelfhealConfiguration", "SocketAPI", "SystemIO",
+                "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "CurlTransfer", "Escalations", "HTTPRequests",
+                "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "Outbox",
+                "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookSource", "SQLiteStorage",
+                "SSHClient", "SecretSources", "SelfhealConfiguration", "SystemIO",
+            ]
+        ),
+        module(
+            "Runtime/ControlService",
+            [
+                "AuditLog", "ControlAPI", "ControlSocket", "CurlTransfer", "Monitoring", "OIDCClient", "RootCauses",
+                "RunCore", "RunExecutor", "RunPlan", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
+                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
+                "SelfhealEngine", "SocketAPI", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
-                "Backups", "Console", "ControlAPI", "ControlSocket", "Doctor", "ExternalSources", "HTTPService",
-                "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers", "PostgresStorage",
-                "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing",
-                "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals",
-                "SocketAPI", "SystemIO", "WebAPI",
+                "Backups", "Console", "ControlAPI", "ControlService", "ControlSocket", "Doctor", "ExternalSources",
+                "HTTPService", "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers",
+                "PostgresStorage", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage",
+                "RunTracing", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
+                "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -352,14 +360,15 @@ let package = Package(
             "CLI/selfheal",
             [
                 "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
-                "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations", "ExternalSources",
-                "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables", "KubernetesAPI",
-                "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging", "Monitoring",
-                "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes", "ProjectFiles",
-                "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports", "RunSimulator", "RunStorage",
-                "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "SystemPackage", "WebAPI",
+                "ControlService", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations",
+                "ExternalSources", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables",
+                "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging",
+                "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes",
+                "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports",
+                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
+                "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient",
+                "SecretSources", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess",
+                "SystemIO", "SystemPackage", "WebAPI",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -399,8 +408,9 @@ let package = Package(
         executable(
             "Benchmarks/WatchBenchmark",
             [
-                "Logging", "Monitoring", "ProbeZooKeeper", "Probes", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
-                "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SystemIO",
+                "ControlService", "Logging", "Monitoring", "ProbeZooKeeper", "Probes", "RunCore", "RunPlan", "RunPorts",
+                "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealDaemon",
+                "SelfhealEngine", "SystemIO",
             ]
         ),
         cExecutable("Benchmarks/ProbeFloor"),
@@ -598,18 +608,19 @@ let package = Package(
         tests(
             "SelfhealDaemonTests",
             [
-                "CELExpressions", "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "Outbox",
-                "Peers", "RunCore", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary",
-                "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealDaemon",
-                "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
+                "CELExpressions", "ControlAPI", "ControlService", "HTTPService", "Logging", "Monitoring",
+                "Notifications", "Outbox", "Peers", "RunCore", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport",
+                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
+                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
             ]
         ),
         tests(
             "SelfhealEngineTests",
             [
-                "ControlAPI", "ControlSocket", "Monitoring", "Outbox", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML",
-                "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
+                "ControlAPI", "ControlService", "ControlSocket", "Monitoring", "Outbox", "RunCore", "RunExecutor",
+                "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource",
+                "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO",
+                "TestSupport",
             ]
         ),
         tests(

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import Glibc
 import Logging
 import Monitoring
@@ -52,9 +53,10 @@ enum WatchBenchmark {
         }
         let directory = String(decoding: name.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         let engine = try Engine.open(try self.configuration(directory, count: count, port: port, width: width))
+        let control = try ControlService(engine)
         let looker = try CountingProber(width: width)
         let daemon = Daemon(
-            engine: engine,
+            control: control,
             runbooks: [],
             dependencies: Daemon.Dependencies(
                 logger: Logger(clock: engine.clock) { _ in },
@@ -80,7 +82,7 @@ enum WatchBenchmark {
         looker.end()
         watch.cancel()
         _ = await watch.result
-        await engine.close()
+        await control.close()
         for file in ["", "-wal", "-shm"] {
             unlink("\(directory)/store/selfheal.db\(file)")
         }

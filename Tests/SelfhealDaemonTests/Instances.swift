@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import Foundation
 import HTTPService
 import Logging
@@ -27,7 +28,7 @@ final class Instances: Sendable {
         var term = UInt64(7)
         var standbys: Set<String> = []
         var tasks: [String: Task<Void, any Error>] = [:]
-        var engine: Engine?
+        var control: ControlService?
         var log: [LogEntry] = []
     }
 
@@ -100,7 +101,7 @@ final class Instances: Sendable {
         let view = view ?? { self.view(of: id) }
         let task: Task<Void, any Error>
         if id == "a" {
-            let engine = try Engine.open(configuration)
+            let control = try ControlService(Engine.open(configuration))
             let dependencies = Daemon.Dependencies(
                 logger: logger,
                 observer: { _ in Service.Silent() },
@@ -109,8 +110,8 @@ final class Instances: Sendable {
                 instances: view
             )
             let runbooks = [try Service.runbook(self.directory)]
-            self.shared.withLock { $0.engine = engine }
-            task = Task { try await Daemon(engine: engine, runbooks: runbooks, dependencies: dependencies).run() }
+            self.shared.withLock { $0.control = control }
+            task = Task { try await Daemon(control: control, runbooks: runbooks, dependencies: dependencies).run() }
         } else {
             try FileManager.default.createDirectory(
                 atPath: configuration.storeDirectory,
@@ -149,7 +150,7 @@ final class Instances: Sendable {
         for id in ["b", "c", "a"] {
             try await self.stop(id)
         }
-        await self.shared.withLock { $0.engine }?.close()
+        await self.shared.withLock { $0.control }?.close()
         try? FileManager.default.removeItem(atPath: self.directory)
     }
 }

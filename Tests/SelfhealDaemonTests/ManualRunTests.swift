@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import Foundation
 import RunCore
 import RunPlan
@@ -115,6 +116,7 @@ import Testing
     @Test func `an engine without a daemon accepts no runs`() async throws {
         let directory = try Service.directory()
         let engine = try Engine.open(try Service.configuration(directory))
+        let control = try ControlService(engine)
         let line = OperatorClient(configuration: engine.configuration)
         let plan = try PlanFixture.plan(Self.slow)
         let order = ManualRunOrder(plan: plan, parameters: [:], secrets: nil, source: "", isAnyway: false)
@@ -125,7 +127,7 @@ import Testing
         }
         #expect(isThere)
         #expect(self.refusal(update)?.kind == .noDaemon)
-        await engine.close()
+        await control.close()
         let isStillThere = try await line.follow(.carryOut(order)) { _ in true }
         #expect(!isStillThere)
     }

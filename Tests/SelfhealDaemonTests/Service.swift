@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import Foundation
 import Logging
 import RunCore
@@ -31,6 +32,7 @@ final class Service: Sendable {
     static let token = "0123456789abcdef0123"
     static let signingKey = "fedcba9876543210fedc"
 
+    let control: ControlService
     let engine: Engine
     let port: Int
     private let task: Task<Void, any Error>
@@ -150,12 +152,13 @@ final class Service: Sendable {
         body: String? = nil
     ) async throws {
         let engine = try Engine.open(try Self.configuration(directory, watch: watch, people: people))
+        let control = try ControlService(engine)
         let journal = Journal()
         let next = Next()
         let names = Mutex(0)
         let life = UUID().uuidString.prefix(6).lowercased()
         let daemon = Daemon(
-            engine: engine,
+            control: control,
             runbooks: [try Self.runbook(directory, triggers: triggers, body: body)],
             dependencies: Daemon.Dependencies(
                 logger: Logger(clock: engine.clock) { entry in journal.lines.withLock { $0.append(entry) } },
@@ -179,6 +182,7 @@ final class Service: Sendable {
                 )
             )
         )
+        self.control = control
         self.engine = engine
         self.journal = journal
         self.next = next
@@ -227,6 +231,6 @@ final class Service: Sendable {
         _ = try await Self.wait("has ended its runs") { self.hasActiveRuns ? nil : true }
         self.task.cancel()
         _ = await self.task.result
-        await self.engine.close()
+        await self.control.close()
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import Foundation
 import RunCore
 import RunPlan
@@ -38,6 +39,7 @@ import Testing
         and started: () -> Bool = { true }
     ) async throws -> (outcome: RunOutcome, witness: RecordingObserver) {
         let engine = try Engine.open(fixture.configuration)
+        let control = try ControlService(engine)
         let binding = RunBinding(
             run: "run-1",
             plan: try PlanFixture.plan(Self.head + steps),
@@ -59,7 +61,7 @@ import Testing
         )
         #expect(answer.isDone)
         let outcome = try await driving.value
-        await engine.close()
+        await control.close()
         return (outcome, witness)
     }
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import Foundation
 import RunCore
 import RunPlan
@@ -68,6 +69,7 @@ import Testing
         let fixture = Fixture()
         let line = OperatorClient(configuration: fixture.configuration)
         let first = try Engine.open(fixture.configuration)
+        let control = try ControlService(first)
         try await first.create(try self.binding(Fixture.gate, fixture), source: "")
         let witness = RecordingObserver()
         let driving = Task { try await first.drive("run-1", observer: witness) }
@@ -85,7 +87,7 @@ import Testing
         let cancelled = try await line.send(.cancel(run: "run", because: "enough"))
         #expect(cancelled.isDone)
         #expect(try await driving.value == .cancelled)
-        await first.close()
+        await control.close()
         let late = try await line.send(.cancel(run: "run-1", because: ""))
         #expect(late == .refused("run run-1 has ended: cancelled"))
     }
@@ -134,6 +136,7 @@ import Testing
     @Test func `a run waits for another run's lock, and is refused on timeout`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
+        let control = try ControlService(engine)
         let holding = Fixture.gate.replacing("steps:", with: "locks: [cluster]\nsteps:")
         let wanting = { (wait: String) in
             Fixture.here.replacing("steps:", with: "locks: [{ name: cluster, wait: \(wait) }]\nsteps:")
@@ -160,7 +163,7 @@ import Testing
         #expect(try await line.send(.cancel(run: "holder", because: "enough")).isDone)
         #expect(try await first.value == .cancelled)
         #expect(try await waiting.value == .succeeded)
-        await engine.close()
+        await control.close()
     }
 
     @Test func `an interrupted run keeps its lock, and releases it when cancelled without an engine`() async throws {
@@ -218,9 +221,10 @@ import Testing
     @Test func `an unknown run is refused by name`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
+        let control = try ControlService(engine)
         let line = OperatorClient(configuration: fixture.configuration)
         let answer = try? await line.send(.cancel(run: "nope", because: ""))
         #expect(answer?.isDone != true)
-        await engine.close()
+        await control.close()
     }
 }

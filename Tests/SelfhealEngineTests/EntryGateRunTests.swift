@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import Monitoring
 import RunCore
 import RunPlan
@@ -53,6 +54,7 @@ import Testing
     @Test func `a run at its entry gate holds no locks`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
+        let control = try ControlService(engine)
         for name in ["slow", "other"] {
             try await engine.create(try Self.binding(RunID(name), fixture, isAsked: true), source: "")
         }
@@ -79,7 +81,7 @@ import Testing
         #expect(try await holder.value == .cancelled)
         #expect(try await Self.approve("slow", fixture).isDone)
         #expect(try await slow.value == .succeeded)
-        await engine.close()
+        await control.close()
     }
 
     @Test func `a run approved without an engine takes its lock on resume`() async throws {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import Foundation
 import Monitoring
 import RunCore
@@ -87,6 +88,7 @@ import Testing
         let fixture = Fixture()
         try await self.leave(in: fixture)
         let engine = try Engine.open(fixture.configuration)
+        let control = try ControlService(engine)
         let left = try await engine.leftInDoubt(by: "here")
         #expect(left.map(\.run) == ["run-1"])
         #expect(try await engine.leftInDoubt(by: "another").isEmpty)
@@ -109,7 +111,7 @@ import Testing
         #expect(daemon.runs.withLock { $0 } == ["run-1"], "what waits for that goes on")
         try await engine.create(try self.binding(fixture, run: "run-4"), source: "")
         #expect(try await engine.drive("run-4", observer: RecordingObserver()) == .succeeded)
-        await engine.close()
+        await control.close()
     }
 }
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import Monitoring
 import Outbox
 import RunCore
@@ -84,6 +85,7 @@ import Testing
         _ = await interrupted.result
 
         let (engine, attempts) = try Self.open(fixture)
+        let control = try ControlService(engine)
         let observer = RecordingObserver()
         let driving = Task { try await engine.drive("run-1", observer: observer) }
         await observer.wait { if case .openGate = $0 { true } else { false } }
@@ -95,12 +97,13 @@ import Testing
         #expect(followUps.first?.row.message.text.hasSuffix("granted by you") == true)
         await engine.finishDeliveries(within: .minutes(5))
         #expect(try await engine.store.outbox(.latest).count { !$0.channel.isEmpty } == 4)
-        await engine.close()
+        await control.close()
     }
 
     @Test func `an undelivered approval request is withdrawn when its gate closes`() async throws {
         let fixture = Fixture()
         let (engine, attempts) = try Self.open(fixture, answer: DeliveryAttempt(.failed("down")))
+        let control = try ControlService(engine)
         try await Self.create(Self.gate, in: engine)
         let driving = Task { try await engine.drive("run-1", observer: RecordingObserver()) }
         _ = await Self.take(2, from: attempts)
@@ -109,7 +112,7 @@ import Testing
         #expect(await engine.finishDeliveries(within: .minutes(5)).isEmpty)
         let rows = try await engine.store.outbox(.latest).filter { !$0.channel.isEmpty }
         #expect(rows.map(\.state) == Array(repeating: .cancelled, count: 4))
-        await engine.close()
+        await control.close()
     }
 
     @Test func `a step whose notice is grouped gets the result of the summary`() async throws {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import ControlSocket
 import RunVocabulary
 import SelfhealConfiguration
@@ -18,7 +19,7 @@ import Testing
     private func listen(in fixture: Fixture, until letGo: AsyncStream<Void>) async throws -> ControlServer {
         let engine = try Engine.open(fixture.configuration)
         await engine.close()
-        let path = "\(fixture.configuration.storeDirectory)/\(Engine.socketName)"
+        let path = "\(fixture.configuration.storeDirectory)/\(ControlService.socketName)"
         let answer = try JSONEncoding.encode(OperatorAnswer.done("at last")).bytes
         return try ControlServer.start(path: path) { _, _ in
             for await _ in letGo {}

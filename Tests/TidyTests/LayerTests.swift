@@ -35,6 +35,28 @@ import Testing
         }
     }
 
+    @Test func `the engine imports no verifier, simulator, sign-in or server, even through other modules`() throws {
+        let layers = try Self.layersOfModules()
+        var importers = ["SelfhealEngine": "SelfhealEngine"]
+        var waiting = ["SelfhealEngine"]
+        while let module = waiting.popLast() {
+            for file in try Repository.swiftFiles(ofModule: module) {
+                for (_, line) in file.lines where line.contains("import ") && !line.contains("//") {
+                    let imported = String(line.split(separator: " ").last ?? "")
+                    if layers[imported] != nil, importers[imported] == nil {
+                        importers[imported] = file.path
+                        waiting.append(imported)
+                    }
+                }
+            }
+        }
+        try #require(importers["RunCore"] != nil)
+        let forbidden = ["RunVerifier", "RunSimulator", "OIDCClient", "ControlService"]
+        for (module, path) in importers where forbidden.contains(module) || layers[module] == "Server" {
+            Issue.record("\(path) makes the engine depend on \(module); that belongs in ControlService")
+        }
+    }
+
     private static func layersOfModules() throws -> [String: String] {
         let paths = try Repository.file("Package.swift").text.matches(of: /"(\w+)\/(?:\w+\/)*(\w+)"/)
         let pairs = paths.map { (String($0.2), String($0.1)) }.filter { self.allowed[$0.1] != nil }

@@ -6,7 +6,7 @@ package import RunVocabulary
 /// The operations that a daemon offers to callers on other machines, in addition to those of ``ControlAPI``.
 ///
 /// Remote callers name a runbook that the daemon has loaded, and never send a plan. Every result contains only what the caller may read.
-package protocol RemoteControl: ControlAPI {
+package protocol RemoteControl: ControlAPI, AccessRecorder {
     // MARK: Sign-in
 
     /// Returns the holder of an API token, or `nil` if it is unknown, expired or revoked, or its person was removed.
@@ -57,11 +57,10 @@ package protocol RemoteControl: ControlAPI {
         _ options: SimulationOptions,
         as principal: Principal
     ) async throws(ControlFailure) -> SimulationSummary
+
     // MARK: Audit log
 
     func audit(_ query: AuditQuery, as principal: Principal) async throws(ControlFailure) -> AuditPage
-    /// Records an access, and returns once it is durable; those of unauthenticated callers are only counted.
-    func record(_ access: AccessRecord) async
 
     // MARK: Starting
 

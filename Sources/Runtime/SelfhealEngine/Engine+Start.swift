@@ -81,13 +81,7 @@ extension Engine {
 
     /// Checkpoints the store and calls `completion` with the failure, if any; nothing is written while it runs.
     package func checkpoint(then completion: @escaping @Sendable (_ failure: String?) -> Void) {
-        guard self.auditTrail.hasAnonymousAccesses else {
-            return self.store.checkpoint { completion($0?.message) }
-        }
-        Task {
-            await self.auditTrail.summarizeAnonymousAccesses()
-            self.store.checkpoint { completion($0?.message) }
-        }
+        self.store.checkpoint { completion($0?.message) }
     }
 
     /// Starts the local command supervisor in advance, so that the first command does not wait.

@@ -2,15 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import AuditLog
-import ControlSocket
-import CurlTransfer
+package import CurlTransfer
 import HTTPRequests
 import HostCommands
 import KubernetesAPI
 package import Leadership
 import LiveProbes
 import Monitoring
-import OIDCClient
 import Outbox
 import Probes
 import RunCore
@@ -23,13 +21,12 @@ import RunTracing
 package import RunVocabulary
 import SSHClient
 package import SelfhealConfiguration
-import SocketAPI
 import Synchronization
 package import SystemIO
 
 /// The engine of one store.
 ///
-/// It is the store's only writer, drives the runs, and serves operators on a unix socket.
+/// It is the store's only writer, and drives the runs. It knows no callers: operators reach it through the control service.
 package final class Engine: Sendable {
     private struct State {
         var handles: [RunID: (handle: RunDriver.Handle, scope: MonitorScope)] = [:]
@@ -45,41 +42,28 @@ package final class Engine: Sendable {
     private static let freshLimit = 1_000
 
     private let settings: Mutex<SelfhealConfiguration>
-    let store: any Store
+    package let store: any Store
     /// The lease of a shared store, which is checked before anything is sent.
     let lease: Lease?
     private let prober: SocketProber
     private let client: SSHClient
-    private let transfer: CurlTransfer
+    package let transfer: CurlTransfer
     private let requests: RequestLedger
     let supervisor: LocalSupervisor
-    let auditTrail: AuditTrail
+    package let auditTrail: AuditTrail
     let outbox: OutboxDispatcher
     let locks: LockManager
     let freezes: FreezeStore
-    let credentials: CredentialService
-    let oidc: OIDCClient
-    let keyedStarts: KeyedStarts
-    let changeFeed = ChangeFeed()
-    let runViews = RunViewCache()
     /// The runs whose diagnosis is running.
     let diagnosing = Mutex<Set<RunID>>([])
-    /// A voter's answer is predicted from the run's state, which another vote must not change in between.
-    let votes = RunTurns()
     /// Orders the start of a run's driver and the direct writes to its journal.
     let journalTurns = RunTurns()
-    let verifier = BackgroundVerifier()
-    let simulator = BackgroundSimulator()
     /// The recent and in-progress changes of all runs.
     let ledger = SharedLedger()
     let encodingCache = EncodingCache()
-    private let server: Mutex<ControlServer?> = Mutex(nil)
     private let state = Mutex(State())
     /// The daemon holds the engine, so ``close()`` releases it.
     let attachedDaemon = Mutex<(any AttachedDaemon)?>(nil)
-    /// The log reader, if this engine keeps a log.
-    let logReader: Mutex<LogReader?> = Mutex(nil)
-    let debugResponder: Mutex<DebugResponder?> = Mutex(nil)
     package let debugControls: DebugControls
     let traceExport = TraceExport()
     package let clock = SystemWallClock()
@@ -87,13 +71,12 @@ package final class Engine: Sendable {
     /// The number of characters of a trigger's reason that are stored with its run.
     private static let causeLimit = 4_000
 
-    package static let socketName = "control.sock"
     /// The number of attempts to resume a run that operators modify concurrently.
     private static let resumeAttempts = 3
     /// The maximum time by which sweeping old receipts may delay the end of a run.
     private static let sweepTimeout = Duration.seconds(15)
 
-    /// Locks the store and starts listening for operators.
+    /// Locks the store.
     ///
     /// The engine takes over `store`, which must be open for writing. Without one it opens SQLite.
     ///
@@ -104,28 +87,7 @@ package final class Engine: Sendable {
         store: (any Store)? = nil,
         lease: Lease? = nil
     ) throws(EngineError) -> Engine {
-        let engine = try Engine(configuration, store: store, lease: lease)
-        do {
-            let server = try ControlServer.start(
-                path: "\(configuration.storeDirectory)/\(self.socketName)",
-                limits: .engine
-            ) { [weak engine] request, peer in
-                guard let engine else {
-                    return .single([])
-                }
-                let principal = engine.configuration.principal(unixUser: peer.userName, uid: peer.uid)
-                return await SocketAPI(AuditedControl(engine: engine), as: principal).reply(to: request.body)
-            }
-            engine.server.withLock { $0 = server }
-            if let group = configuration.storeGroup {
-                try OperatorGroup.admit(group, to: configuration.storeDirectory, socket: self.socketName)
-            }
-        } catch let error as OperatorGroup.Failure {
-            throw EngineError(error.description)
-        } catch {
-            throw EngineError("the engine cannot open its control socket: \(EngineError(describing: error).message)")
-        }
-        return engine
+        try Engine(configuration, store: store, lease: lease)
     }
 
     private init(_ configuration: SelfhealConfiguration, store: (any Store)?, lease: Lease?) throws(EngineError) {
@@ -143,10 +105,7 @@ package final class Engine: Sendable {
         }
         self.locks = LockManager(store: self.store) { SystemWallClock().now }
         self.freezes = FreezeStore(store: self.store, audit: self.auditTrail)
-        self.credentials = CredentialService(audit: self.auditTrail)
-        self.keyedStarts = KeyedStarts(store: self.store)
         self.transfer = CurlTransfer()
-        self.oidc = OIDCClient(over: self.transfer)
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         let hidden = configuration.variables.union(self.traceExport.secretVariables)
         self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: hidden))
@@ -201,8 +160,6 @@ package final class Engine: Sendable {
     ///
     /// Another engine can resume the unfinished runs.
     package func close() async {
-        // The server waits for pending replies, so the operator whose request ended the run still gets one.
-        await self.server.withLock { $0.take() }?.stop()
         self.attachedDaemon.withLock { $0 = nil }
         await self.outbox.stop()?.value
         await self.client.shutDown()

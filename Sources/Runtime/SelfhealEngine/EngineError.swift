@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ControlSocket
 import RunCore
 import RunStorage
 
@@ -31,7 +30,6 @@ package struct EngineError: Error, Hashable, Sendable, CustomStringConvertible {
             }
         case let error as ReplayError:
             self.init("the run was stopped because its journal does not match its plan: \(error.message)")
-        case let error as ControlError: self.init(error.message)
         default: self.init("\(error)")
         }
     }

@@ -1,11 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ControlAPI
 import CurlTransfer
 package import Notifications
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
 
@@ -13,7 +12,11 @@ extension SelfhealConfiguration {
     private static let testTimeout = Duration.seconds(15)
 
     /// Sends a test message on one channel, without a store or a daemon.
-    package func sendTest(on channel: Channel, to recipients: [String]) async throws(EngineError) -> [TestDelivery] {
+    package func sendTest(
+        on channel: Channel,
+        to recipients: [String],
+        by sender: PersonName
+    ) async throws(EngineError) -> [TestDelivery] {
         let now = SystemWallClock().now.milliseconds
         let id = "selfheal-test-\(now)"
         // PagerDuty gets nothing below its 'min_severity', and the test should page like a real alert.
@@ -24,7 +27,7 @@ extension SelfhealConfiguration {
             runbook: "selfheal",
             title: "Test of channel \(channel.name)",
             severity: severity,
-            message: "No action is needed. \(self.localPrincipal.name) sent this with 'selfheal notify test'.",
+            message: "No action is needed. \(sender) sent this with 'selfheal notify test'.",
             facts: [Notice.Fact("cluster", self.inventory.clusterName)],
             unixMilliseconds: now,
             incident: id,

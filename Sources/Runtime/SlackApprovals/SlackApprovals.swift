@@ -106,30 +106,33 @@ package struct SlackApprovals: Sendable {
             operation: click.isApproval ? "approve" : "deny"
         )
         access.run = click.ballot.run
-        var reply: (headline: String, text: String)
         do throws(ControlFailure) {
-            guard let listed else {
-                throw ControlFailure(
-                    .forbidden,
-                    "the Slack user \(click.user) is not listed in Selfheal's configuration",
-                    help: "add 'slack: \(click.user)' to your entry under 'people:'"
-                )
+            let result = try await self.control.recording(access) { (_) async throws(ControlFailure) in
+                try await self.cast(click, as: listed)
             }
-            let request = OperatorRequest.vote(
-                run: click.ballot.run,
-                step: click.ballot.step,
-                decision: click.isApproval ? .granted : .denied,
-                digest: click.ballot.digest,
-                comment: click.isApproval ? "" : "rejected in Slack",
-                speakingFor: nil
-            )
-            reply = ("Your vote was counted", try await self.control.perform(request, as: listed).text)
+            return ("Your vote was counted", result.text)
         } catch {
-            access.refusal = error.text
-            reply = ("Your vote was not counted", error.text + (error.help.map { "; \($0)" } ?? ""))
+            return ("Your vote was not counted", error.text + (error.help.map { "; \($0)" } ?? ""))
         }
-        await self.control.record(access)
-        return reply
+    }
+
+    private func cast(_ click: SlackClick, as listed: Principal?) async throws(ControlFailure) -> ControlResult {
+        guard let listed else {
+            throw ControlFailure(
+                .forbidden,
+                "the Slack user \(click.user) is not listed in Selfheal's configuration",
+                help: "add 'slack: \(click.user)' to your entry under 'people:'"
+            )
+        }
+        let request = OperatorRequest.vote(
+            run: click.ballot.run,
+            step: click.ballot.step,
+            decision: click.isApproval ? .granted : .denied,
+            digest: click.ballot.digest,
+            comment: click.isApproval ? "" : "rejected in Slack",
+            speakingFor: nil
+        )
+        return try await self.control.perform(request, as: listed)
     }
 
     /// A Slack user who is not listed, as the audit log names them.

@@ -78,33 +78,14 @@ package struct Console: Sendable {
 
     package var routes: [HTTPRoute] {
         self.table.map { route in
-            HTTPRoute([route.method], route.path) { request in
-                // Rendering a long run takes a while, and alerts share the server's thread.
-                var answer = await withTaskExecutorPreference(globalConcurrentExecutor) {
-                    await self.answer(request, by: route)
-                }
+            self.control.auditedRoute(route.method, route.path) { request, access in
+                var visit = Visit(request: request)
+                var answer = await self.answer(&visit, by: route, refusal: &access.refusal)
+                access.principal = visit.isSignedIn ? visit.principal : nil
                 answer.headers += Self.securityHeaders
                 return answer
             }
         }
-    }
-
-    @concurrent private func answer(_ request: HTTPRequest, by route: Route) async -> HTTPAnswer {
-        var visit = Visit(request: request)
-        var refusal: String?
-        let answer = await self.answer(&visit, by: route, refusal: &refusal)
-        // The sign-in page and the assets are public, and a successful sign-in has its own record.
-        if visit.isSignedIn || answer.status >= 400 {
-            let principal = visit.isSignedIn ? visit.principal : nil
-            await self.control.recordAccess(
-                request,
-                route: route.path,
-                by: principal,
-                status: answer.status,
-                reason: refusal
-            )
-        }
-        return answer
     }
 
     private func answer(_ visit: inout Visit, by route: Route, refusal: inout String?) async -> HTTPAnswer {

@@ -1,32 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ControlAPI
-package import HTTPService
+import ControlAPI
+import HTTPService
 import RunVocabulary
-
-extension RemoteControl {
-    /// Records an answered HTTP request in the audit log; a status of 400 or more is a refusal.
-    ///
-    /// `route` is the pattern of the path, such as `/runs/{run}`. The query, headers and body are left out, because they can contain secrets.
-    package func recordAccess(
-        _ request: HTTPRequest,
-        route: String,
-        by principal: Principal?,
-        status: Int,
-        reason: String? = nil
-    ) async {
-        var access = AccessRecord(
-            principal: principal,
-            operation: "\(request.method) \(route)",
-            status: status,
-            refusal: status < 400 ? nil : reason ?? "status \(status)"
-        )
-        (access.path, access.address) = (request.path, request.client.address)
-        access.run = request.parameters["run"]
-        await self.record(access)
-    }
-}
 
 extension WebAPI {
     private static let auditFilters: [APIRoute.Parameter] = [

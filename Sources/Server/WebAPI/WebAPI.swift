@@ -31,9 +31,10 @@ package struct WebAPI: Sendable {
 
     package var routes: [HTTPRoute] {
         self.table.map { route in
-            HTTPRoute([route.method], Self.prefix + route.path) { request in
-                // Replaying a long run takes a while, and alerts share the server's thread.
-                await withTaskExecutorPreference(globalConcurrentExecutor) { await self.answer(request, by: route) }
+            self.control.auditedRoute(route.method, Self.prefix + route.path) { request, access in
+                let answer = await self.answer(request, by: route, caller: &access.principal)
+                access.refusal = answer.status < 400 ? nil : (try? JSON(parsing: answer.body))?["detail"]?.stringValue
+                return answer
             }
         }
     }
@@ -46,20 +47,6 @@ package struct WebAPI: Sendable {
     /// Turns a plain refusal of the HTTP server into the API's error format.
     package static func problem(from refusal: HTTPAnswer) -> HTTPAnswer {
         Problem.answer(refusal.status, refusal.line, headers: refusal.headers)
-    }
-
-    @concurrent private func answer(_ request: HTTPRequest, by route: APIRoute) async -> HTTPAnswer {
-        var caller: Principal?
-        let answer = await self.answer(request, by: route, caller: &caller)
-        let problem = answer.status < 400 ? nil : try? JSON(parsing: answer.body)
-        await self.control.recordAccess(
-            request,
-            route: Self.prefix + route.path,
-            by: caller,
-            status: answer.status,
-            reason: problem?["detail"]?.stringValue
-        )
-        return answer
     }
 
     private func answer(_ request: HTTPRequest, by route: APIRoute, caller: inout Principal?) async -> HTTPAnswer {

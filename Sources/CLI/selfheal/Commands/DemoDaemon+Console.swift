@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealDaemon
@@ -20,8 +21,8 @@ extension DemoDaemon {
     /// Waits until the daemon listens, and prints a link that signs the user in to its console.
     func printSignInLink() async throws {
         let port = try await self.next("listening").message.split(separator: " ").last ?? ""
-        let user = self.engine.configuration.localPrincipal
-        if case .credential(let link, _) = try await self.engine.perform(.loginLink(person: nil), as: user) {
+        let user = self.control.engine.configuration.localPrincipal
+        if case .credential(let link, _) = try await self.control.perform(.loginLink(person: nil), as: user) {
             Terminal.printMessage(
                 "Follow and approve the run in the console: \(link.reveal().replacing(":0/", with: ":\(port)/"))"
             )

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import ControlAPI
+import ControlService
 import Logging
 import RunCore
 import RunPlan
@@ -20,7 +21,7 @@ final class DemoDaemon: Sendable {
     /// The timeout for each stage, which allows for a slow human approval.
     private static let timeLimit = Duration.seconds(1_800)
 
-    let engine: Engine
+    let control: ControlService
     private let work: Task<Void, any Error>
     private let entries: AsyncStream<LogEntry>
     private let clock: WallTime
@@ -30,25 +31,25 @@ final class DemoDaemon: Sendable {
         _ runbook: Daemon.Runbook
     ) async throws -> DemoDaemon {
         do throws(EngineError) {
-            let engine = try await Engine.openConfigured(configuration.withConsole, exit: LiveSession.exitWithoutLease)
-            return DemoDaemon(engine, runbook)
+            let control = try await ControlService.open(configuration.withConsole, exit: LiveSession.exitWithoutLease)
+            return DemoDaemon(control, runbook)
         } catch {
             Terminal.printMessage(error.message)
             throw ExitCode.weFailed
         }
     }
 
-    private init(_ engine: Engine, _ runbook: Daemon.Runbook) {
+    private init(_ control: ControlService, _ runbook: Daemon.Runbook) {
         let (entries, continuation) = AsyncStream.makeStream(of: LogEntry.self)
         let clock = WallTime()
-        self.engine = engine
+        self.control = control
         self.entries = entries
         self.clock = clock
         let daemon = Daemon(
-            engine: engine,
+            control: control,
             runbooks: [runbook],
             dependencies: Daemon.Dependencies(
-                logger: Logger(clock: engine.clock) { entry in
+                logger: Logger(clock: control.engine.clock) { entry in
                     Terminal.printMessage("[watch] \(entry.message.printable)")
                     continuation.yield(entry)
                 },
@@ -84,7 +85,7 @@ final class DemoDaemon: Sendable {
     func end() async {
         self.work.cancel()
         _ = await self.work.result
-        await self.engine.close()
+        await self.control.close()
     }
 }
 
@@ -99,7 +100,7 @@ extension LogEntry {
     }
 }
 
-extension Engine {
+extension ControlService {
     /// Lets demo users vote at each of the run's gates in turn.
     ///
     /// With `hasInteractiveUser`, the user at the terminal is asked too, and alone answers the gates that need only one vote.
@@ -108,7 +109,7 @@ extension Engine {
             var answered: Set<String> = []
             while !Task.isCancelled {
                 try? await Task.sleep(for: .seconds(1))
-                guard let machine = try? await self.reach(run).machine() else {
+                guard let machine = try? await self.engine.reach(run).machine() else {
                     continue
                 }
                 for gate in machine.openGates where !hasInteractiveUser || gate.gate.needed > 1 {

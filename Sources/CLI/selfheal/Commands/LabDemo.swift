@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlService
 import Glibc
 import LabCluster
 import ProjectFiles
@@ -181,8 +182,8 @@ struct LabDemo: AsyncParsableCommand {
                 ? "you will be asked to approve; if two approvals are needed, the demo user dana gives the second"
                 : "there is no terminal, so the demo users \(demoApprovers.joined(separator: " and ")) approve"
         )
-        let voters = watch.engine.approve(run, as: demoApprovers, hasInteractiveUser: isInteractive)
-        let asking = TerminalApprovals(engine: watch.engine, run: run).start()
+        let voters = watch.control.approve(run, as: demoApprovers, hasInteractiveUser: isInteractive)
+        let asking = TerminalApprovals(control: watch.control, run: run).start()
         defer {
             voters.cancel()
             asking?.cancel()

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
+import ControlService
 import Notifications
 import RunPlan
 import RunVocabulary
@@ -57,7 +59,11 @@ struct Notify: ParsableCommand {
             }
             let results: [TestDelivery]
             do throws(EngineError) {
-                results = try await configuration.sendTest(on: channel, to: self.to)
+                results = try await configuration.sendTest(
+                    on: channel,
+                    to: self.to,
+                    by: configuration.localPrincipal.name
+                )
             } catch {
                 Terminal.printMessage(error.message.printable)
                 throw ExitCode.negativeResult

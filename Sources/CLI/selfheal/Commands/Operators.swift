@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import ControlAPI
+import ControlService
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import ControlAPI
+import ControlService
 import Glibc
 import ProjectFiles
 import RunCore
@@ -106,7 +107,7 @@ struct Run: AsyncParsableCommand {
         }
         // No daemon holds the store, so this process becomes its engine.
         let session = try await LiveSession.open(all, isQuiet: self.quiet)
-        let duties = self.configuration.accompany(session.engine)
+        let duties = self.configuration.accompany(session.control)
         defer { duties.cancel() }
         if !self.anyway {
             try await session.refuseIfInterrupted(of: binding.plan.runbook, inCluster: binding.inventory.home)
@@ -142,7 +143,7 @@ struct Resume: AsyncParsableCommand {
     func run() async throws {
         let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.load()
         let session = try await LiveSession.open(configuration, isQuiet: self.quiet)
-        let duties = self.configuration.accompany(session.engine)
+        let duties = self.configuration.accompany(session.control)
         defer { duties.cancel() }
         let run = try await session.runToResume(self.run)
         try await session.finish(run)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlService
 import Dispatch
 import ExternalSources
 import Logging
@@ -27,7 +28,7 @@ extension Serve {
         logger: Logger,
         log: LogBuffer,
         manager: SystemdNotifier
-    ) async throws -> Engine {
+    ) async throws -> ControlService {
         let current = FollowerFiles(loaded)
         let reloading = Task { await current.keepLoading(from: files, logger: logger) }
         defer {

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import ControlAPI
+import ControlService
 import Dispatch
 import Glibc
 import Leadership
@@ -66,11 +67,11 @@ struct Serve: AsyncParsableCommand {
         let discovering = Task { await files.keepDiscovering() }
         defer { discovering.cancel() }
         let followerLogger = Logger(clock: SystemWallClock()) { log.add($0) }
-        let engine: Engine
+        let control: ControlService
         do {
-            engine =
+            control =
                 first.storePostgres == nil
-                ? try Engine.open(first)
+                ? try ControlService(Engine.open(first))
                 : try await self.waitForElection(
                     &loaded,
                     from: files,
@@ -83,15 +84,16 @@ struct Serve: AsyncParsableCommand {
             Terminal.printMessage(EngineError(describing: error).message)
             throw ExitCode.weFailed
         }
+        let engine = control.engine
         let (configuration, runbooks) = (loaded.configuration, loaded.runbooks)
         adopt(configuration)
         target.follow(engine.debugControls)
-        signals.attach(engine)
-        engine.attachLog { request in
+        signals.attach(control)
+        control.attachLog { request in
             log.entries(last: request.logLines, following: request.isFollowing)?.mapped { $0.json }
         }
         let daemon = Daemon(
-            engine: engine,
+            control: control,
             runbooks: runbooks,
             dependencies: Daemon.Dependencies(
                 logger: Logger(clock: engine.clock) { log.add($0) },
@@ -142,7 +144,7 @@ struct Serve: AsyncParsableCommand {
         } catch {
             Terminal.printMessage(EngineError(describing: error).message)
             log.flush(within: .seconds(1))
-            await engine.close()
+            await control.close()
             throw ExitCode.weFailed
         }
     }

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import ControlAPI
+import ControlService
 import RunReports
 import RunVocabulary
 import SelfhealEngine

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import Glibc
 import NodeDiscovery
 import SelfhealConfiguration
@@ -9,7 +10,8 @@ import SelfhealEngine
 /// The duties of a daemon that a command takes on while it is the store's engine.
 extension ConfigurationOption {
     /// Saves the discovered nodes, and applies removals of access from the files until the task is cancelled.
-    func accompany(_ engine: Engine) -> Task<Void, Never> {
+    func accompany(_ control: ControlService) -> Task<Void, Never> {
+        let engine = control.engine
         Self.discovery.saveAnswers()
         return Task {
             var status = stat()
@@ -19,7 +21,7 @@ extension ConfigurationOption {
             else {
                 return
             }
-            try? await engine.applyRemovals()
+            try? await control.applyRemovals()
             var (files, read, previous) = ([self.resolvedPath], [String](), [String]())
             while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
                 let marks = files.map(ServiceFiles.mark)
@@ -33,7 +35,7 @@ extension ConfigurationOption {
                 files = loaded?.sought ?? files
                 if let rules = loaded?.access, engine.withdrawAccess(notIn: rules) {
                     // The run reports a failure of the store.
-                    try? await engine.applyRemovals()
+                    try? await control.applyRemovals()
                 }
             }
         }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import Dispatch
 import Glibc
 import SelfhealDaemon
@@ -18,7 +19,7 @@ final class DaemonSignals: Sendable {
 
     private let manager: SystemdNotifier
     private let log: LogBuffer
-    private let engine = Mutex<Engine?>(nil)
+    private let control = Mutex<ControlService?>(nil)
     private let sources = Mutex<[any DispatchSourceSignal]>([])
 
     init(manager: SystemdNotifier, log: LogBuffer, reload: @escaping @Sendable () -> Void) {
@@ -29,8 +30,8 @@ final class DaemonSignals: Sendable {
         }
     }
 
-    func attach(_ engine: Engine) {
-        self.engine.withLock { $0 = engine }
+    func attach(_ control: ControlService) {
+        self.control.withLock { $0 = control }
     }
 
     /// Lets a stop signal end the next program before that has handlers of its own.
@@ -54,19 +55,19 @@ final class DaemonSignals: Sendable {
     private func stop() {
         Reexecution.prevent()
         self.manager.send("STOPPING=1")
-        guard let engine = self.engine.withLock({ $0 }) else {
+        guard let control = self.control.withLock({ $0 }) else {
             return self.exit(checkpointFailure: nil)
         }
         Terminal.printMessage(
             "the daemon is stopping; the next 'selfheal serve' or 'selfheal resume' continues unfinished runs"
         )
-        let isShared = engine.instances != nil
-        engine.checkpoint { failure in
+        let isShared = control.engine.instances != nil
+        control.checkpoint { failure in
             guard isShared else {
                 return self.exit(checkpointFailure: failure)
             }
             Task {
-                await engine.releaseLease()
+                await control.engine.releaseLease()
                 self.exit(checkpointFailure: nil)
             }
         }

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import ControlAPI
+import ControlService
 import Dispatch
 import Glibc
 import ProjectFiles
@@ -18,10 +19,14 @@ import SocketAPI
 /// Executes one run in the foreground, with its own engine, live progress, Ctrl-C handling and approvals at the
 /// terminal.
 struct LiveSession {
-    let engine: Engine
+    let control: ControlService
     private let printer: ProgressPrinter
     /// The longest that the end of a run waits for notifications that have no result yet.
     private static let deliveryTimeout = Milliseconds.seconds(10)
+
+    var engine: Engine {
+        self.control.engine
+    }
 
     /// Ends a command whose engine has lost the lease of a shared store.
     @Sendable static func exitWithoutLease(_ reason: String) {
@@ -31,9 +36,9 @@ struct LiveSession {
 
     static func open(_ configuration: SelfhealConfiguration, isQuiet: Bool) async throws -> LiveSession {
         do throws(EngineError) {
-            let engine = try await Engine.openConfigured(configuration, exit: Self.exitWithoutLease)
-            engine.reportTracing { _, message in Terminal.printMessage(message) }
-            return LiveSession(engine: engine, printer: ProgressPrinter(isQuiet: isQuiet))
+            let control = try await ControlService.open(configuration, exit: Self.exitWithoutLease)
+            control.engine.reportTracing { _, message in Terminal.printMessage(message) }
+            return LiveSession(control: control, printer: ProgressPrinter(isQuiet: isQuiet))
         } catch {
             Terminal.printMessage(error.message)
             if error.isHeld,
@@ -69,7 +74,7 @@ struct LiveSession {
             }
             Terminal.printMessage(doubtful.text)
             Terminal.printMessage("help: use --force to start another run anyway")
-            await self.engine.close()
+            await self.control.close()
             throw ExitCode.askedWrongly
         }
         let ids = others.map(\.id).joined(separator: ", ")
@@ -78,7 +83,7 @@ struct LiveSession {
             "help: continue with 'selfheal resume \(first.id)', stop with 'selfheal cancel \(first.id)', or "
                 + "use --force to start another run anyway"
         )
-        await self.engine.close()
+        await self.control.close()
         throw ExitCode.askedWrongly
     }
 
@@ -108,7 +113,7 @@ struct LiveSession {
         } catch {
             try await self.fail(error)
         }
-        await self.engine.close()
+        await self.control.close()
         throw ExitCode.negativeResult
     }
 
@@ -118,7 +123,7 @@ struct LiveSession {
     func finish(_ run: RunID, despiteDoubt: Bool = false) async throws {
         await StoreState(configuration: self.engine.configuration).printFreezeNotice()
         let interrupts = self.listenForInterrupts(run)
-        let asking = TerminalApprovals(engine: self.engine, run: run).start()
+        let asking = TerminalApprovals(control: self.control, run: run).start()
         defer {
             for interrupt in interrupts {
                 interrupt.cancel()
@@ -133,7 +138,7 @@ struct LiveSession {
             Terminal.endPrompt()
             let left = try await self.engine.doubts(leftBy: run)
             let queued = await self.engine.finishDeliveries(within: Self.deliveryTimeout)
-            await self.engine.close()
+            await self.control.close()
             Terminal.output("\(run) \(outcome.rawValue)")
             Terminal.printMessage("for details: selfheal show \(run)")
             if let trace = self.engine.traceID(of: run) {
@@ -164,7 +169,7 @@ struct LiveSession {
     private func fail(_ error: any Error) async throws -> Never {
         let described = EngineError(describing: error)
         Terminal.printMessage(described.message)
-        await self.engine.close()
+        await self.control.close()
         throw described.isAnswer ? ExitCode.negativeResult : ExitCode.weFailed
     }
 
@@ -173,9 +178,9 @@ struct LiveSession {
     /// The first Ctrl-C cancels the run and lists the commands in flight. The second exits and leaves the run to be
     /// resumed.
     private func listenForInterrupts(_ run: RunID) -> [any DispatchSourceSignal] {
-        Interrupts.listen { [engine = self.engine] in
+        Interrupts.listen { [control = self.control] in
             let request = OperatorRequest.cancel(run: run.text, because: "Ctrl-C")
-            let answer = try? await engine.answer(request)
+            let answer = try? await control.answer(request)
             return "\(answer?.text ?? "the run cannot be cancelled now"); press Ctrl-C again to exit without waiting"
         } leave: {
             "the run was interrupted; continue it with 'selfheal resume \(run)'"

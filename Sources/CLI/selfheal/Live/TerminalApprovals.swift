@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import Foundation
 import Glibc
 import RunCore
@@ -35,12 +36,12 @@ struct TerminalApprovals {
     }
 
     /// Creates an instance for a run that this process executes.
-    init(engine: Engine, run: RunID) {
+    init(control: ControlService, run: RunID) {
         self.init(
             run: run,
-            person: engine.configuration.localPrincipal,
-            gates: { (try? await engine.reach(run).machine().openGates.map(\.gate)) ?? [] },
-            answer: { try await engine.answer($0) }
+            person: control.engine.configuration.localPrincipal,
+            gates: { (try? await control.engine.reach(run).machine().openGates.map(\.gate)) ?? [] },
+            answer: { try await control.answer($0) }
         )
     }
 
@@ -173,9 +174,9 @@ struct TerminalApprovals {
     }
 }
 
-extension Engine {
+extension ControlService {
     /// Performs a request as the user of this process.
     func answer(_ request: OperatorRequest) async throws -> OperatorAnswer {
-        try await OperatorAnswer { try await self.perform(request, as: self.configuration.localPrincipal) }
+        try await OperatorAnswer { try await self.perform(request, as: self.engine.configuration.localPrincipal) }
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+package import ControlService
 import Leadership
 package import Logging
 import Monitoring
@@ -10,7 +11,7 @@ import RunStorage
 import RunVocabulary
 import SQLiteStorage
 package import SelfhealConfiguration
-package import SelfhealEngine
+import SelfhealEngine
 
 /// A daemon with a shared store, from its start until it becomes the leader.
 ///
@@ -41,7 +42,7 @@ package struct Candidate: Sendable {
     /// Serves as a follower until this instance has the lease, and then opens its engine.
     ///
     /// `restart` is called with the reason when the instance must stop leading, and must not return.
-    package func becomeLeader(restart: @escaping @Sendable (_ reason: String) -> Void) async throws -> Engine {
+    package func becomeLeader(restart: @escaping @Sendable (_ reason: String) -> Void) async throws -> ControlService {
         let lease = try await self.follow { restart($0.description) }
         let (own, term) = (lease.view.own, lease.grant.term)
         let fields = [JSONMember("instance", .string(own)), JSONMember("term", .int(Int64(clamping: term)))]
@@ -49,10 +50,11 @@ package struct Candidate: Sendable {
         do {
             let store = try await StoreAccess.open(self.database, under: lease, holding: self.lock)
             let engine = try Engine.open(self.configuration(), store: store, lease: lease)
+            let control = try ControlService(engine)
             for notice in try await engine.recover() {
                 self.logger.log(.error, event: notice.event, notice.message, fields: fields)
             }
-            return engine
+            return control
         } catch let error as StoreError where error.mayPass {
             restart(error.message)
             throw error

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import Logging
 import RunVocabulary
 import SelfhealConfiguration
@@ -29,7 +30,7 @@ extension Daemon {
     func summarizeAnonymousAccesses() async {
         while !Task.isCancelled {
             try? await Task.sleep(for: Self.summaryPause, clock: .continuous)
-            await self.engine.summarizeAnonymousAccesses()
+            await self.control.storeAccessCounts()
         }
     }
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import HTTPService
 import Logging
 import RunReports
@@ -30,7 +31,7 @@ extension Daemon {
         self.engine.reportTracing { [logger] isProblem, message in
             logger.log(isProblem ? .warning : .info, event: "tracing", message, fields: [])
         }
-        self.engine.attachDebugResponder { request, caller in
+        self.control.attachDebugResponder { request, caller in
             switch request {
             case .status: break
             case .metrics: return Self.fitting(await routes.metricsPage().body)

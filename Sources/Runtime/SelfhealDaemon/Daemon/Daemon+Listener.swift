@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import HTTPService
 import Logging
 import Monitoring
@@ -42,7 +43,7 @@ extension Daemon {
     ) async throws(HTTPServerError) -> HTTPServer {
         var (limits, hooks) = (HTTPLimits(), httpRoutes.hooks)
         // Event streams stay open, and must not take the places of alerts and probes.
-        limits.connections += Engine.eventStreamLimit
+        limits.connections += ControlService.eventStreamLimit
         hooks.format = { WebAPI.owns($0) ? WebAPI.problem(from: $1) : $1 }
         hooks.middleware = { [network = NetworkGuard()] request, next in
             let start = self.engine.debugControls.begin()

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import Logging
 import Monitoring
 import RunVocabulary
@@ -51,7 +52,7 @@ extension Daemon {
             monitor.answers.removeCompleted()
         }
         self.dependencies.shedLog()
-        await self.engine.shedCaches()
+        await self.control.shedCaches()
     }
 
     private func slowProbes(by factor: Int) {

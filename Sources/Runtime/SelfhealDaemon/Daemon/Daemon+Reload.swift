@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import ExternalSources
 import HTTPService
 import Logging
@@ -82,7 +83,7 @@ extension Daemon {
     /// After a failure the people still have no access, and the next reload or daemon tries again.
     private func applyRemovals() async {
         do {
-            try await self.engine.applyRemovals()
+            try await self.control.applyRemovals()
         } catch {
             let reason = EngineError(describing: error).message
             self.log(.error, "store", "cannot delete the credentials of removed people: \(reason)")

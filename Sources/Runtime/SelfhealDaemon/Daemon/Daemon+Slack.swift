@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import HTTPService
 import Logging
 import RunPlan
@@ -16,7 +17,7 @@ extension Daemon {
     func takeSlackVotes() async {
         await SlackApprovals(
             inbox: self.slackInbox,
-            control: self.engine,
+            control: self.control,
             apps: { self.engine.configuration.slackApps },
             identify: { user in
                 let configuration = self.engine.configuration
@@ -43,7 +44,7 @@ extension HTTPRoutes {
                 )
                 return HTTPAnswer(200, "")
             } catch {
-                self.engine.countRefusal(of: "POST /slack/actions", status: error.status, from: request.client.address)
+                self.control.countRefusal(of: "POST /slack/actions", status: error.status, from: request.client.address)
                 self.log(
                     "slack",
                     "refused a callback: \(error.message)",

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+package import ControlService
 import HTTPService
 package import Logging
 package import Monitoring
@@ -131,6 +132,7 @@ package struct Daemon: Sendable {
         }
     }
 
+    let control: ControlService
     let engine: Engine
     let dependencies: Dependencies
     /// The monitors, that of the default cluster first.
@@ -144,11 +146,12 @@ package struct Daemon: Sendable {
     let listenerTLS = ListenerTLS()
     let slackInbox = SlackInbox()
 
-    package init(engine: Engine, runbooks: [Runbook], dependencies: Dependencies) {
+    package init(control: ControlService, runbooks: [Runbook], dependencies: Dependencies) {
+        let engine = control.engine
         let configuration = engine.configuration
         let metrics = DaemonMetrics(inventory: configuration.spanningInventory)
         let nodeHealthTable = NodeHealthTable(configuration.spanningInventory)
-        let followers = dependencies.instances.map { Followers(of: engine, view: $0, logger: dependencies.logger) }
+        let followers = dependencies.instances.map { Followers(of: control, view: $0, logger: dependencies.logger) }
         func monitor(_ scope: MonitorScope, feeding spanning: ClusterMonitor?) -> ClusterMonitor {
             ClusterMonitor(
                 scope,
@@ -164,6 +167,7 @@ package struct Daemon: Sendable {
         let spanning = configuration.hasSeveralClusters ? monitor(.spanning, feeding: nil) : nil
         let scopes = [.main] + configuration.clusters.dropFirst().map { MonitorScope.cluster($0.home) }
         self.monitors = scopes.map { monitor($0, feeding: spanning) } + [spanning].compactMap { $0 }
+        self.control = control
         self.engine = engine
         self.dependencies = dependencies
         self.metrics = metrics
@@ -190,7 +194,7 @@ package struct Daemon: Sendable {
     package func run() async throws {
         try await self.engine.pruneAlerts(olderThan: Self.alertMemory)
         await self.engine.recordConfiguration()
-        try await self.engine.applyRemovals()
+        try await self.control.applyRemovals()
         let loss = try await self.engine.compareNodes()
         var states: [(monitor: ClusterMonitor, machine: MonitorMachine, unfinished: [RunSummary])] = []
         for monitor in self.monitors {
@@ -204,7 +208,7 @@ package struct Daemon: Sendable {
         let routes = HTTPRoutes(daemon: self)
         self.attachDebugging(routes)
         // The responder holds the engine, which would never be released.
-        defer { self.engine.attachDebugResponder(nil) }
+        defer { self.control.attachDebugResponder(nil) }
         let listener = try await self.openListener(routes)
         self.engine.startDelivery { self.observe($0) }
         await withDiscardingTaskGroup { work in

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+import ControlService
 import ControlSocket
 import HTTPService
 package import Logging
@@ -65,7 +66,7 @@ package final class Follower: Sendable {
             probes = own
             socket = try self.openSocket(in: configuration.storeDirectory, forwarder)
             if let group = configuration.storeGroup {
-                try OperatorGroup.admit(group, to: configuration.storeDirectory, socket: Engine.socketName)
+                try OperatorGroup.admit(group, to: configuration.storeDirectory, socket: ControlService.socketName)
             }
             server = try await self.listen(configuration, forwarder, own)
             await server?.untilClosed()
@@ -83,7 +84,7 @@ package final class Follower: Sendable {
     }
 
     private func openSocket(in directory: String, _ forwarder: Forwarder) throws(ControlError) -> ControlServer {
-        try ControlServer.start(path: "\(directory)/\(Engine.socketName)", limits: .engine) { request, peer in
+        try ControlServer.start(path: "\(directory)/\(ControlService.socketName)", limits: .engine) { request, peer in
             let local = self.configuration().principal(unixUser: peer.userName, uid: peer.uid)
             let user = PeerClaim.User(
                 name: peer.userName,
@@ -127,7 +128,7 @@ package final class Follower: Sendable {
         }
         var (limits, hooks) = (HTTPLimits(), HTTPHooks())
         // Each batch of probes keeps a connection until its last result.
-        limits.connections += Engine.eventStreamLimit + configuration.watch.width
+        limits.connections += ControlService.eventStreamLimit + configuration.watch.width
         hooks.largeBody = { self.largeBody($0) }
         hooks.format = Self.formatted
         hooks.refused = { request, answer in

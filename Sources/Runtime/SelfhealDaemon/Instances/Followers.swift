@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import ControlService
 import HTTPService
 import Logging
 import Monitoring
@@ -18,13 +19,13 @@ import SocketAPI
 struct Followers: Sendable {
     let probes: SharedProbes
     private let gate: PeerGate
-    private let engine: Engine
+    private let service: ControlService
 
-    init(of engine: Engine, view: @escaping @Sendable () -> InstanceView, logger: Logger) {
-        self.engine = engine
+    init(of service: ControlService, view: @escaping @Sendable () -> InstanceView, logger: Logger) {
+        self.service = service
         self.gate = PeerGate(view: view)
         self.probes = SharedProbes(
-            configuration: { engine.configuration },
+            configuration: { service.engine.configuration },
             view: view,
             log: { logger.log($0 ? .warning : .info, event: $1, $2, fields: $3) }
         )
@@ -39,7 +40,7 @@ struct Followers: Sendable {
                 return await inner.middleware(request, next)
             }
             let refused = { (answer: HTTPAnswer) in
-                self.engine.countRefusal(of: "peer request", status: answer.status, from: request.client.address)
+                self.service.countRefusal(of: "peer request", status: answer.status, from: request.client.address)
             }
             return await self.gate.answer(request, refused: refused) { admitted in
                 guard let caller = admitted.claim.caller else {
@@ -59,12 +60,12 @@ struct Followers: Sendable {
         guard let user = admitted.claim.user else {
             return HTTPAnswer(503, "this instance is the leader, and runs no probes for another\n")
         }
-        let principal = self.engine.configuration.principal(
+        let principal = self.service.engine.configuration.principal(
             unixUser: user.name,
             isEngineUser: user.isEngineUser,
             isPrivileged: user.isPrivileged
         )
-        let api = SocketAPI(self.engine.auditedControl, as: principal)
+        let api = SocketAPI(self.service.auditedControl, as: principal)
         return admitted.stream { await $0.write(api.reply(to: request.body)) }
     }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlService
 import HTTPService
 import Monitoring
 import RunVocabulary
@@ -35,7 +36,7 @@ extension HTTPRoutes {
             if request.isForAlerts {
                 _ = self.refused(request, refusal)
             } else {
-                self.engine.countRefusal(of: "network rule", status: refusal.status, from: request.client.address)
+                self.control.countRefusal(of: "network rule", status: refusal.status, from: request.client.address)
             }
             answer = WebAPI.owns(request) ? WebAPI.problem(from: refusal) : refusal
         } else {
@@ -50,7 +51,7 @@ extension HTTPRoutes {
     /// A GET of another route carries no alert and is left out. `request` is `nil` if its head was unreadable.
     func refused(_ request: HTTPRequest?, _ answer: HTTPAnswer, alerts count: Int = 1) -> HTTPAnswer {
         let isForAlerts = request?.isForAlerts ?? false
-        self.engine.countRefusal(
+        self.control.countRefusal(
             of: isForAlerts ? "alert or webhook" : "other request",
             status: answer.status,
             from: request?.client.address

@@ -3,6 +3,7 @@
 
 import Console
 import ControlAPI
+import ControlService
 import HTTPService
 import Logging
 import Monitoring
@@ -22,6 +23,7 @@ import WebAPI
 struct HTTPRoutes: Sendable {
     let daemon: Daemon
 
+    var control: ControlService { self.daemon.control }
     var engine: Engine { self.daemon.engine }
     var monitors: [ClusterMonitor] { self.daemon.monitors }
     var metrics: DaemonMetrics { self.daemon.metrics }
@@ -61,13 +63,14 @@ struct HTTPRoutes: Sendable {
             HTTPRoute(["GET", "HEAD"], "/ready") { _ in self.readiness() },
             HTTPRoute(["POST"], "/webhooks/{name}") { await self.webhook($0.parameters["name"] ?? "", $0) },
             self.slackRoute,
-        ] + Self.alertPaths.map { HTTPRoute(["POST"], $0) { await self.alertmanager($0) } } + WebAPI(self.engine).routes
-            + Console(self.engine) { self.settings?.publicURL }.routes
+        ] + Self.alertPaths.map { HTTPRoute(["POST"], $0) { await self.alertmanager($0) } }
+            + WebAPI(self.control).routes
+            + Console(self.control) { self.settings?.publicURL }.routes
     }
 
     func notFound(_ request: HTTPRequest) -> HTTPAnswer {
         guard !WebAPI.owns(request) else {
-            self.engine.countRefusal(of: "other request", status: 404, from: request.client.address)
+            self.control.countRefusal(of: "other request", status: 404, from: request.client.address)
             return WebAPI.problem(from: HTTPAnswer(404, "not found; \(WebAPI.prefix)/openapi.json lists the routes"))
         }
         let routes =

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import AuditLog
-package import ControlAPI
 import Outbox
 import RunCore
 import RunPlan
@@ -11,28 +10,8 @@ import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
 
-/// The audit log's operations for remote callers and for the daemon.
+/// The audit log's operations for the daemon.
 extension Engine {
-    package func audit(_ query: AuditQuery, as principal: Principal) async throws(ControlFailure) -> AuditPage {
-        try principal.require(.audit, on: Permission.everything)
-        return try await ControlFailure.describing { try await self.auditTrail.search(query) }
-    }
-
-    package func record(_ access: AccessRecord) async {
-        await self.auditTrail.record(access)
-    }
-
-    /// Counts a refusal of an unauthenticated caller; `operation` must contain no text that the caller chose.
-    package func countRefusal(of operation: String, status: Int?, from address: String?) {
-        var access = AccessRecord(principal: nil, operation: operation, status: status, refusal: "")
-        access.address = address
-        self.auditTrail.count(anonymous: access)
-    }
-
-    package func summarizeAnonymousAccesses() async {
-        await self.auditTrail.summarizeAnonymousAccesses()
-    }
-
     /// Records who may do what under the current configuration, even if it has just turned the audit log off.
     package func recordConfiguration(replacing old: SelfhealConfiguration? = nil) async {
         let (new, policy) = (self.configuration, self.auditTrail.policy)

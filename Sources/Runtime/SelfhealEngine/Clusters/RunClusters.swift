@@ -90,7 +90,7 @@ extension RunBinding {
 
 extension SelfhealConfiguration {
     /// Returns the names of a run's clusters, in each of which a caller needs a permission to act on the run.
-    func clusterNames(of binding: RunBinding) -> [String] {
+    package func clusterNames(of binding: RunBinding) -> [String] {
         RunClusters(of: binding).names(in: self)
     }
 }

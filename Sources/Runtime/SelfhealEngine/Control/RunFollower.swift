@@ -20,13 +20,13 @@ package final class RunFollower: RunObserver {
     private static let maxChunkSize = 64 << 10
 
     private let update: AsyncStream<RunProgress>.Continuation
-    let stream: AsyncStream<RunProgress>
+    package let stream: AsyncStream<RunProgress>
     /// Whether the requester is still connected.
     ///
     /// The run may continue for hours afterwards.
     private let isHeard = Atomic(true)
 
-    init() {
+    package init() {
         (self.stream, self.update) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.backlog))
     }
 

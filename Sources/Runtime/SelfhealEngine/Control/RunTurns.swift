@@ -1,16 +1,18 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunVocabulary
+package import RunVocabulary
 
 /// Lets the operations on one run take turns.
 ///
 /// The number of waiting operations is limited by the connections of the transports.
-actor RunTurns {
+package actor RunTurns {
     /// The operations that wait behind the current one, for each run that has one.
     private var waiting: [RunID: [CheckedContinuation<Void, Never>]] = [:]
 
-    func takingTurn<Result: Sendable>(
+    package init() {}
+
+    package func takingTurn<Result: Sendable>(
         in run: RunID,
         _ body: @Sendable () async throws -> Result
     ) async rethrows -> Result {

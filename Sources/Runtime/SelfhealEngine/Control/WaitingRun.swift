@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunCore
-import RunVocabulary
+package import RunVocabulary
 
 /// A stored run that its engine may resume at any moment.
 ///
@@ -34,7 +34,7 @@ struct WaitingRun: ReachableRun {
 
 extension Engine {
     /// Passes a run to `body`, and does so once more if the run was resumed before `body` could submit its event.
-    func reaching<Value>(_ run: RunID, _ body: (any ReachableRun) async throws -> Value) async throws -> Value {
+    package func reaching<Value>(_ run: RunID, _ body: (any ReachableRun) async throws -> Value) async throws -> Value {
         do {
             return try await body(self.reach(run))
         } catch is WaitingRun.Resumed {

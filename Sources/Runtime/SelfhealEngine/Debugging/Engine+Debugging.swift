@@ -2,16 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CLinux
-package import ControlAPI
 import RunCore
 import RunExecutor
 import RunPlan
 package import RunTracing
 package import RunVocabulary
-import Synchronization
-
-/// Answers a request about the daemon, for a caller who is allowed to make it.
-package typealias DebugResponder = @Sendable (DebugRequest, _ caller: PersonName) async throws -> String
 
 /// Tracing, and the inspection of the engine itself.
 extension Engine {
@@ -46,29 +41,9 @@ extension Engine {
         return context.isSampled(ratio: settings.ratio) ? context.text : nil
     }
 
-    /// Makes the daemon available to `selfheal debug`.
-    package func attachDebugResponder(_ responder: DebugResponder?) {
-        self.debugResponder.withLock { $0 = responder }
-    }
-
-    func debug(_ request: DebugRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
-        switch request {
-        case .status, .metrics: try principal.require(.read, on: Permission.everything)
-        case .change, .reset:
-            try principal.requireOperator()
-            try principal.require(.freeze, on: Permission.everything)
-        }
-        guard let responder = self.debugResponder.withLock({ $0 }) else {
-            throw ControlFailure.noDaemon
-        }
-        return .explanation(try await ControlFailure.describing { try await responder(request, principal.name) })
-    }
-
     /// Discards what can be computed again, and returns free memory to the system.
-    package func shedCaches() async {
-        self.runViews.removeAll()
+    package func shedCaches() {
         self.encodingCache.removeAll()
-        await self.verifier.removeCachedReports()
         malloc_trim(0)
     }
 }

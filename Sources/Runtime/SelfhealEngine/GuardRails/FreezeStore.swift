@@ -2,12 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import AuditLog
-import ControlAPI
+package import ControlAPI
 package import Monitoring
 import RunPlan
 package import RunStorage
-import RunVocabulary
-import SelfhealConfiguration
+package import RunVocabulary
+package import SelfhealConfiguration
 import Synchronization
 import SystemIO
 
@@ -69,19 +69,12 @@ package final class FreezeStore: Sendable {
     }
 
     /// Freezes or unfreezes for an operator, and calls `changed` once the change is durable.
-    func perform(
+    package func perform(
         _ request: DaemonRequest,
-        as principal: Principal,
+        by person: PersonName,
         in configuration: SelfhealConfiguration,
         changed: (_ old: Freezes, _ new: Freezes) -> Void = { _, _ in }
     ) async throws -> ControlResult {
-        try principal.requireOperator()
-        switch request {
-        case .freeze(_, let name?), .unfreezeCluster(let name):
-            try principal.require(.freeze, on: (try? configuration.cluster(named: name))?.inventory.clusterName ?? name)
-        case .freeze, .unfreeze: try principal.require(.freeze, on: Permission.everything)
-        case .why, .debug: break
-        }
         while self.isBusy.exchange(true, ordering: .acquiring) {
             try await Task.sleep(for: .milliseconds(5), clock: .continuous)
         }
@@ -96,18 +89,18 @@ package final class FreezeStore: Sendable {
             }
             let reason = because.prefix(Self.maxReasonLength).printable
             let now = SystemWallClock().now
-            let freeze = Freeze(by: principal.name, because: reason, since: now, cluster: cluster?.clusterName)
+            let freeze = Freeze(by: person, because: reason, since: now, cluster: cluster?.clusterName)
             guard let cluster else {
-                try await self.keep(freeze, by: principal.name)
+                try await self.keep(freeze, by: person)
                 return .frozen
             }
-            try await self.keep(freeze, under: cluster.home ?? "", by: principal.name)
+            try await self.keep(freeze, under: cluster.home ?? "", by: person)
             return .frozenCluster(cluster.clusterName)
         case .unfreeze:
             guard let current = old.all else {
                 throw Self.noFreeze("all clusters", beside: old)
             }
-            try await self.keep(nil, by: principal.name)
+            try await self.keep(nil, by: person)
             return .unfrozen(previousState: current.text, remaining: self.known.list.map(\.text))
         case .unfreezeCluster(let name):
             // The cluster may have been renamed or removed since.
@@ -117,7 +110,7 @@ package final class FreezeStore: Sendable {
             guard let current = old.single[key] else {
                 throw Self.noFreeze("cluster \(name) alone", beside: old)
             }
-            try await self.keep(nil, under: key, by: principal.name)
+            try await self.keep(nil, under: key, by: person)
             return .unfrozen(previousState: current.text, remaining: [old.all?.text].compactMap { $0 })
         case .why, .debug: throw ControlFailure.noDaemon
         }
@@ -165,7 +158,7 @@ package final class FreezeStore: Sendable {
 
 extension SelfhealConfiguration {
     /// Selects the cluster that an operator named.
-    func cluster(named name: String?) throws(ControlFailure) -> SelfhealConfiguration {
+    package func cluster(named name: String?) throws(ControlFailure) -> SelfhealConfiguration {
         do {
             return try self.selecting(name)
         } catch {

@@ -77,11 +77,6 @@ extension Engine {
     package func channelHealth() async throws -> [ChannelHealth] {
         try await self.store.channelHealth(of: self.configuration.channels.map(\.name), at: self.clock.now)
     }
-
-    package func channels(as principal: Principal) async throws(ControlFailure) -> [ChannelHealth] {
-        try principal.require(.read, on: nil)
-        return try await ControlFailure.describing { try await self.channelHealth() }
-    }
 }
 
 extension OutboxStore {

@@ -5,21 +5,26 @@ import AuditLog
 import ControlAPI
 import Outbox
 import RunStorage
-import RunVocabulary
+package import RunVocabulary
 import SystemIO
 
 /// The pages of escalation policies that have not been sent yet.
-struct PendingPages: Sendable {
+package struct PendingPages: Sendable {
     let audit: AuditTrail
     /// `nil` if no engine is running.
     let dispatcher: OutboxDispatcher?
 
-    func exist(for run: RunID) async throws -> Bool {
+    package init(audit: AuditTrail, dispatcher: OutboxDispatcher?) {
+        self.audit = audit
+        self.dispatcher = dispatcher
+    }
+
+    package func exist(for run: RunID) async throws -> Bool {
         try await self.audit.store.outbox(.escalation(run.text)).contains { $0.state == .pending }
     }
 
     /// Cancels the pages of a run in one transaction with the audit record, and returns whether there were any.
-    @Sendable func acknowledge(
+    @Sendable package func acknowledge(
         _ run: RunID,
         by person: PersonName,
         because reason: String,
@@ -42,5 +47,11 @@ struct PendingPages: Sendable {
         try await self.audit.store.appendAudit(self.audit.rows([event]), with: nil, outbox: changes)
         self.dispatcher?.didStore(changes)
         return true
+    }
+}
+
+extension Engine {
+    package var pendingPages: PendingPages {
+        PendingPages(audit: self.auditTrail, dispatcher: self.outbox)
     }
 }

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunExecutor
-import RunPlan
-import RunVocabulary
+package import RunExecutor
+package import RunPlan
+package import RunVocabulary
 import SecretSources
 
 /// Gathers the secrets of a run, whose values are never written anywhere.
@@ -29,7 +29,7 @@ extension RunSecrets {
     /// Reads the secret parameters of a run.
     ///
     /// - Throws: ``EngineError`` that names each missing secret and where it was expected.
-    static func parameters(of binding: RunBinding) async throws(EngineError) -> [String: Secret<String>] {
+    package static func parameters(of binding: RunBinding) async throws(EngineError) -> [String: Secret<String>] {
         var values: [String: Secret<String>] = [:]
         var missing: [String] = []
         for (name, reference) in (binding.secrets ?? [:]).sorted(by: { $0.key < $1.key }) {

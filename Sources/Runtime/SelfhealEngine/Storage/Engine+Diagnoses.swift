@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ControlAPI
 package import RootCauses
 package import RunStorage
 package import RunVocabulary
@@ -25,30 +24,8 @@ extension Engine {
         }
     }
 
-    func diagnosisDetail(of run: RunID) async throws -> DiagnosisDetail? {
-        guard !self.diagnosing.withLock({ $0.contains(run) }) else {
-            return DiagnosisDetail(at: nil, nodes: [], notes: [])
-        }
-        guard let diagnosis = try await self.store.diagnosis(ofRun: run.text) else {
-            return nil
-        }
-        let nodes = diagnosis.nodes.map { findings in
-            DiagnosedNode(
-                node: findings.node,
-                status: findings.status,
-                causes: findings.causes.map {
-                    CauseDetail(
-                        rule: $0.rule,
-                        title: $0.title,
-                        score: $0.score,
-                        evidence: $0.evidence,
-                        recommendation: $0.recommendation
-                    )
-                },
-                unchecked: findings.unchecked.map(\.text)
-            )
-        }
-        return DiagnosisDetail(at: diagnosis.at.milliseconds, nodes: nodes, notes: diagnosis.notes)
+    package func isDiagnosing(_ run: RunID) -> Bool {
+        self.diagnosing.withLock { $0.contains(run) }
     }
 }
 

@@ -8,22 +8,15 @@ import RunPlan
 import RunStorage
 import RunVocabulary
 
-/// Everything that the engine stores besides runs and alerts.
+/// Everything that the engine stores besides runs and alerts; the control service adds its own keys.
 ///
 /// The names and formats are part of the store's format, and never change.
-enum StateKeys {
+package enum StateKeys {
     static let freeze = StateKey<Freeze>(json: "freeze")
     /// The freezes of single clusters, by the cluster's home; that of the default cluster has the empty key.
     static let clusterFreezes = StateKey<[String: Freeze]>(json: "cluster freezes")
     /// The name under which hosts keep this store's receipts.
     static let receiptFamily = StateKey(text: "receipts family")
-
-    static let credentials = StateKey<[Credential]>(json: "credentials")
-    /// The latest sign-in of each listed person at the identity provider.
-    static let providerUsers = StateKey<[ProviderUser]>(json: "oidc users")
-    /// The people that the configuration lists or has listed.
-    static let people = StateKey<[KnownPerson]>(json: "people")
-    static let idempotencyKeys = StateKey<[KeyedStart]>(json: "idempotency keys")
 
     /// The audit log's Merkle tree at the last checkpoint.
     static let auditTree = StateKey<MerkleTree>(json: "audit tree")

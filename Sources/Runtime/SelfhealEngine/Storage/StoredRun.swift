@@ -6,6 +6,7 @@ import RunPlan
 import RunPorts
 import RunStorage
 package import RunVocabulary
+package import SelfhealConfiguration
 import SystemIO
 
 /// A run that no engine is driving, whose machine is rebuilt from its journal.
@@ -22,6 +23,13 @@ package struct StoredRun: ReachableRun {
         self.audit = audit
         self.id = id
         self.store = store
+    }
+
+    /// Creates a run of a store that no engine holds; its notifications wait for the next engine.
+    package init(id: RunID, audit: AuditTrail, configuration: SelfhealConfiguration) {
+        self.init(id: id, store: audit.store, audit: audit) {
+            RunNotices(binding: $0, configuration: { configuration }, dispatcher: nil)
+        }
     }
 
     package func machine() async throws -> RunMachine {

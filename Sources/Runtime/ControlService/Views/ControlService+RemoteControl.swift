@@ -7,9 +7,10 @@ import RunPlan
 import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// Signs in remote callers, and reports the state of the clusters.
-extension Engine: RemoteControl {
+extension ControlService: RemoteControl {
     package static let eventStreamLimit = 256
     /// The resource of the permission to see the nodes and their health.
     static let nodesResource = "nodes"
@@ -38,7 +39,7 @@ extension Engine: RemoteControl {
 
     package func nodes(as principal: Principal) async throws(ControlFailure) -> [NodeStatus] {
         try principal.require(.read, on: Self.nodesResource, in: .anyCluster)
-        let health = self.daemon?.nodeHealth ?? [:]
+        let health = self.engine.daemon?.nodeHealth ?? [:]
         let readable = self.configuration.clusters.filter {
             principal.may(.read, on: Self.nodesResource, in: .cluster($0.clusterName))
         }
@@ -58,9 +59,14 @@ extension Engine: RemoteControl {
 
     package func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus] {
         try principal.require(.read, on: nil)
-        return try await ControlFailure.describing { try await self.freezes.current() }.list.map {
+        return try await ControlFailure.describing { try await self.engine.activeFreezes() }.list.map {
             FreezeStatus(cluster: $0.cluster, by: $0.by.text, reason: $0.because, since: $0.since.milliseconds)
         }
+    }
+
+    package func channels(as principal: Principal) async throws(ControlFailure) -> [ChannelHealth] {
+        try principal.require(.read, on: nil)
+        return try await ControlFailure.describing { try await self.engine.channelHealth() }
     }
 
     package func changes(as principal: Principal) async throws(ControlFailure) -> AsyncStream<[EncodedChange]> {
@@ -87,8 +93,8 @@ extension Engine: RemoteControl {
         }
         return ChangeFeed.Snapshot(
             runs: runs,
-            health: self.daemon?.nodeHealth ?? [:],
-            freezes: try await self.freezes.current()
+            health: self.engine.daemon?.nodeHealth ?? [:],
+            freezes: try await self.engine.activeFreezes()
         )
     }
 }

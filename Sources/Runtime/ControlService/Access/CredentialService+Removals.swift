@@ -6,6 +6,7 @@ import RunPlan
 import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// A name that is or was under `people:`.
 struct KnownPerson: Hashable, Sendable, Codable {
@@ -73,7 +74,7 @@ extension CredentialService {
     }
 }
 
-extension Engine {
+extension ControlService {
     /// Ends the credentials and approvals of the people that the current configuration no longer lists.
     package func applyRemovals() async throws {
         try await self.credentials.applyRemovals(of: self.configuration)

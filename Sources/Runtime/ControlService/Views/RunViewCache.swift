@@ -4,6 +4,7 @@
 import RunCore
 import RunStorage
 import RunVocabulary
+import SelfhealEngine
 import Synchronization
 
 /// Keeps the views of the long runs that were read last, so that a live page replays only the new events.

@@ -4,6 +4,7 @@
 import ControlAPI
 import Monitoring
 import RunVocabulary
+import SelfhealEngine
 
 /// Tells all connected clients about changes.
 ///
@@ -52,10 +53,10 @@ actor ChangeFeed {
         identify: @escaping Identify
     ) async throws -> AsyncStream<[EncodedChange]> {
         let first = self.isPolling ? nil : try await read([])
-        guard self.clients.count < Engine.eventStreamLimit else {
+        guard self.clients.count < ControlService.eventStreamLimit else {
             throw ControlFailure(
                 .unavailable,
-                "\(Engine.eventStreamLimit) event streams are open, which is the limit; try again later"
+                "\(ControlService.eventStreamLimit) event streams are open, which is the limit; try again later"
             )
         }
         let (stream, continuation) = AsyncStream<[EncodedChange]>.makeStream(
@@ -95,7 +96,9 @@ actor ChangeFeed {
                 Item(change: EncodedChange(Change(kind: "run", run: $0)), resource: $0.runbook, clusters: $0.clusters)
             }
             if new.health != old.health {
-                changes.append(Item(change: EncodedChange(Change(kind: "nodes")), resource: Engine.nodesResource))
+                changes.append(
+                    Item(change: EncodedChange(Change(kind: "nodes")), resource: ControlService.nodesResource)
+                )
             }
             if new.freezes != old.freezes {
                 changes.append(Item(change: EncodedChange(Change(kind: "freezes")), resource: nil))

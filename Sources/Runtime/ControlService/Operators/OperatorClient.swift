@@ -8,6 +8,7 @@ import RunStorage
 import RunVocabulary
 import SQLiteStorage
 package import SelfhealConfiguration
+package import SelfhealEngine
 package import SocketAPI
 
 /// Delivers an operator's request through the running engine, or directly to the store if there is none.
@@ -17,7 +18,7 @@ package struct OperatorClient: Sendable {
     private let notice: Duration
     private let onDelay: @Sendable (String) -> Void
 
-    /// Creates a client that waits up to `patience` for the engine.
+    /// Creates a client that waits up to `timeLimit` for the engine.
     ///
     /// After `notice`, `onDelay` is called once with the engine's description.
     package init(
@@ -50,12 +51,11 @@ package struct OperatorClient: Sendable {
         case .why, .debug: return .refused(ControlFailure.noDaemon.text)
         default: break
         }
-        return try await self.askStore(request) { audit in
-            try await FreezeStore(store: audit.store, audit: audit).perform(
-                request,
-                as: self.configuration.localPrincipal,
-                in: self.configuration
-            )
+        return try await self.askStore(request) { log in
+            let principal = self.configuration.localPrincipal
+            try principal.requireFreezePermission(for: request, in: self.configuration)
+            let freezes = FreezeStore(store: log.trail.store, audit: log.trail)
+            return try await freezes.perform(request, by: principal.name, in: self.configuration)
         }
     }
 
@@ -64,8 +64,8 @@ package struct OperatorClient: Sendable {
         if let answer = try await self.ask(request) {
             return answer
         }
-        return try await self.askStore(request) { audit in
-            try await CredentialService(audit: audit).perform(
+        return try await self.askStore(request) { log in
+            try await CredentialService(accessLog: log).perform(
                 request,
                 as: self.configuration.localPrincipal,
                 in: self.configuration
@@ -75,13 +75,13 @@ package struct OperatorClient: Sendable {
 
     private func askStore(
         _ request: some AuditedRequest,
-        _ body: (AuditTrail) async throws -> ControlResult
+        _ body: (AccessLog) async throws -> ControlResult
     ) async throws(EngineError) -> OperatorAnswer {
         do {
             return try await StoreAccess.using(self.configuration, for: .writing) { store in
-                let audit = try AuditTrail(store: store, configuration: self.configuration)
+                let log = AccessLog(try AuditTrail(store: store, configuration: self.configuration))
                 return try await OperatorAnswer {
-                    try await audit.recording(request, by: self.configuration.localPrincipal) { try await body(audit) }
+                    try await log.recording(request, by: self.configuration.localPrincipal) { try await body(log) }
                 }
             }
         } catch {
@@ -89,10 +89,10 @@ package struct OperatorClient: Sendable {
         }
     }
 
-    /// Requests a run, and passes its progress to `hear` until it ends or `hear` returns `false`.
+    /// Requests a run, and passes its progress to `onUpdate` until it ends or `onUpdate` returns `false`.
     ///
     /// - Returns: Whether an engine was running.
-    package func follow(_ request: StartRunRequest, _ hear: (RunProgress) throws -> Bool) async throws -> Bool {
+    package func follow(_ request: StartRunRequest, _ onUpdate: (RunProgress) throws -> Bool) async throws -> Bool {
         guard let client = try self.connect() else {
             return false
         }
@@ -100,7 +100,7 @@ package struct OperatorClient: Sendable {
         let body = try JSONEncoding.encode(request).bytes
         for try await reply in try await client.stream(body, timeout: self.timeLimit) {
             let update: RunProgress = try JSONDecoding.decode(from: JSON(parsing: reply, limits: .ofStoredData))
-            guard try hear(update) else {
+            guard try onUpdate(update) else {
                 break
             }
         }
@@ -115,7 +115,7 @@ package struct OperatorClient: Sendable {
         _ body: (String) -> Void
     ) async throws(EngineError) {
         do {
-            let path = "\(self.configuration.storeDirectory)/\(Engine.socketName)"
+            let path = "\(self.configuration.storeDirectory)/\(ControlService.socketName)"
             let client = try ControlClient.connect(path: path)
             defer { client.close() }
             let request = try JSONEncoding.encode(request).bytes
@@ -138,7 +138,7 @@ package struct OperatorClient: Sendable {
     /// Returns `nil` if no engine is listening.
     private func connect() throws(EngineError) -> ControlClient? {
         do throws(ControlError) {
-            let path = "\(self.configuration.storeDirectory)/\(Engine.socketName)"
+            let path = "\(self.configuration.storeDirectory)/\(ControlService.socketName)"
             return try ControlClient.connect(path: path, limits: .engine)
         } catch {
             switch error.code {
@@ -186,7 +186,9 @@ package struct OperatorClient: Sendable {
             return try await StoreAccess.using(self.configuration, for: .writing) { store in
                 let run = RunID(try await store.findRun(request.run).id)
                 let audit = try AuditTrail(store: store, configuration: self.configuration)
-                let credentials = CredentialService(audit: audit)
+                let log = AccessLog(audit)
+                let credentials = CredentialService(accessLog: log)
+                let stored = StoredRun(id: run, audit: audit, configuration: self.configuration)
                 if case .vote = request {
                     try await credentials.applyRemovals(of: self.configuration)
                 }
@@ -197,17 +199,11 @@ package struct OperatorClient: Sendable {
                 )
                 let principal = self.configuration.localPrincipal
                 var answer = try await OperatorAnswer {
-                    try await audit.recording(request, by: principal) {
-                        try await operatorService.perform(
-                            request,
-                            as: principal,
-                            on: StoredRun(id: run, store: store, audit: audit) {
-                                RunNotices(binding: $0, configuration: { self.configuration }, dispatcher: nil)
-                            }
-                        )
+                    try await log.recording(request, by: principal) {
+                        try await operatorService.perform(request, as: principal, on: stored)
                     }
                 }
-                let isOver = try await StoredRun(id: run, store: store).machine().outcome
+                let isOver = try await stored.machine().outcome
                 if answer.isDone, answer.digest == nil {
                     answer.text +=
                         isOver.map { "; it has ended: \($0.rawValue)" }

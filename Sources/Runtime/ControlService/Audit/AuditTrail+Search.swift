@@ -5,6 +5,7 @@ import AuditLog
 import ControlAPI
 import RunStorage
 import RunVocabulary
+import SelfhealEngine
 
 /// Searches the audit log by reading it, because its records may be encrypted.
 extension AuditTrail {
@@ -18,7 +19,7 @@ extension AuditTrail {
         guard (1...Self.maxPageSize).contains(limit) else {
             throw ControlFailure(.invalid, "'limit' must be from 1 to \(Self.maxPageSize)")
         }
-        let cipher = try self.policy.keys.cipher(creating: false)
+        let cipher = try self.keys.cipher(creating: false)
         var (found, cursor) = ([AuditEntry](), query.before ?? .max)
         for _ in 0..<Self.scanLimit / AuditRange.pageSize {
             let rows = try await self.store.auditRows(.before(Int64(cursor)))

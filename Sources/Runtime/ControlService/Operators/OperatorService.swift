@@ -6,25 +6,8 @@ package import RunCore
 import RunPlan
 package import RunVocabulary
 package import SelfhealConfiguration
+package import SelfhealEngine
 import SystemIO
-
-/// A run that can be inspected and sent events, whether an engine drives it or it is only in the store.
-package protocol ReachableRun: Sendable {
-    var id: RunID { get }
-    /// Returns the machine after the last event.
-    func machine() async throws -> RunMachine
-    /// Persists an event and applies it to the run.
-    ///
-    /// Returns whether the run accepted it.
-    func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool
-    /// Takes the run's locks before its start is approved, or returns the reason that it cannot start yet.
-    func prepareToBegin() async throws -> String?
-}
-
-extension ReachableRun {
-    /// Without an engine nothing starts, and the next engine takes the locks.
-    package func prepareToBegin() async throws -> String? { nil }
-}
 
 /// Authorizes operators' requests to a run, and reports their results.
 ///
@@ -205,11 +188,11 @@ package struct OperatorService: Sendable {
         if let outcome = machine.outcome {
             throw ControlFailure(.conflict, "run \(run.id) has ended: \(outcome.rawValue)")
         }
-        let flying = machine.inFlight.map { "\($0.summary) on \($0.target?.text ?? "this machine")" }
+        let inFlight = machine.inFlight.map { "\($0.summary) on \($0.target?.text ?? "this machine")" }
         guard try await run.submit({ .cancelRequested(by: name, because: because, at: $0) }) else {
             throw ControlFailure(.conflict, "run \(run.id) has ended")
         }
-        return .cancelling(run.id, commands: flying)
+        return .cancelling(run.id, commands: inFlight)
     }
 
     private func settle(

@@ -7,6 +7,7 @@ import RunPlan
 import RunReports
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// Describes a replayed run to a remote caller.
 struct RunView: Sendable {

@@ -4,6 +4,7 @@
 import ControlAPI
 import RunStorage
 import RunVocabulary
+import SelfhealEngine
 
 /// The run that an idempotency key stands for.
 struct KeyedStart: Hashable, Sendable, Codable {

@@ -5,10 +5,11 @@ package import ControlAPI
 import OIDCClient
 package import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 import SystemIO
 
 /// Identifies remote callers by a client certificate or through the identity provider.
-extension Engine {
+extension ControlService {
     package func principal(ofCertificate names: [String]) -> Principal? {
         let configuration = self.configuration
         let people = configuration.people.filter { $0.certificate.map(names.contains) ?? false }
@@ -55,7 +56,7 @@ extension Engine {
         let registration = try configuration.registration(returningTo: path)
         let found: (subject: String, groups: [String])
         do throws(OIDCFailure) {
-            let now = self.clock.now + self.clock.offset
+            let now = self.engine.clock.now + self.engine.clock.offset
             found = try await self.oidc.user(returningWith: query, from: OIDCAttempt(attempt), registration, at: now)
         } catch {
             throw ControlFailure(error)

@@ -3,8 +3,10 @@
 
 package import ControlAPI
 import Glibc
+import RunPlan
 package import RunVocabulary
 package import SelfhealConfiguration
+import SelfhealEngine
 
 extension SelfhealConfiguration {
     /// Identifies a user of this machine; `uid` is `nil` if only the name is known.
@@ -111,17 +113,18 @@ extension Principal {
             try self.requireListed()
         }
     }
-}
 
-/// The local user that this process runs as.
-package enum UnixUser {
-    package static var current: String? {
-        var entry = passwd()
-        var buffer = [CChar](repeating: 0, count: 16_384)
-        var found: UnsafeMutablePointer<passwd>?
-        guard getpwuid_r(geteuid(), &entry, &buffer, buffer.count, &found) == 0, found != nil else {
-            return nil
+    /// Refuses a caller who may not freeze or unfreeze what a request names.
+    func requireFreezePermission(
+        for request: DaemonRequest,
+        in configuration: SelfhealConfiguration
+    ) throws(ControlFailure) {
+        try self.requireOperator()
+        switch request {
+        case .freeze(_, let name?), .unfreezeCluster(let name):
+            try self.require(.freeze, on: (try? configuration.cluster(named: name))?.inventory.clusterName ?? name)
+        case .freeze, .unfreeze: try self.require(.freeze, on: Permission.everything)
+        case .why, .debug: break
         }
-        return String(cString: entry.pw_name)
     }
 }

@@ -5,28 +5,29 @@ package import ControlAPI
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
-extension Engine {
+extension ControlService {
     /// The operations of the control socket, for requests that a follower has forwarded.
     package var auditedControl: any ControlAPI {
-        AuditedControl(engine: self)
+        AuditedControl(service: self)
     }
 }
 
 /// Records the requests that arrive on the control socket.
 struct AuditedControl: ControlAPI {
-    let engine: Engine
+    let service: ControlService
 
     func perform(_ request: OperatorRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
-        try await self.recording(request, by: principal) { try await self.engine.perform(request, as: principal) }
+        try await self.recording(request, by: principal) { try await self.service.perform(request, as: principal) }
     }
 
     func perform(_ request: DaemonRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
-        try await self.recording(request, by: principal) { try await self.engine.perform(request, as: principal) }
+        try await self.recording(request, by: principal) { try await self.service.perform(request, as: principal) }
     }
 
     func perform(_ request: CredentialRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
-        try await self.recording(request, by: principal) { try await self.engine.perform(request, as: principal) }
+        try await self.recording(request, by: principal) { try await self.service.perform(request, as: principal) }
     }
 
     private func recording(
@@ -34,7 +35,7 @@ struct AuditedControl: ControlAPI {
         by principal: Principal,
         _ perform: () async throws -> ControlResult
     ) async throws(ControlFailure) -> ControlResult {
-        let controls = self.engine.debugControls
+        let controls = self.service.engine.debugControls
         let start = controls.begin()
         defer {
             if let start {
@@ -43,14 +44,14 @@ struct AuditedControl: ControlAPI {
             }
         }
         return try await ControlFailure.describing {
-            try await self.engine.auditTrail.recording(request, by: principal, perform)
+            try await self.service.accessLog.recording(request, by: principal, perform)
         }
     }
 
     /// Records only a refusal, because a run that starts has its own record.
     func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
-        let progress = await self.engine.start(order, as: principal)
-        let (audit, runbook) = (self.engine.auditTrail, order.plan.runbook)
+        let progress = await self.service.start(order, as: principal)
+        let (audit, runbook) = (self.service.accessLog, order.plan.runbook)
         return AsyncStream<RunProgress> { () async -> RunProgress? in
             for await element in progress {
                 if case .refused(let failure) = element {
@@ -68,13 +69,34 @@ struct AuditedControl: ControlAPI {
         var refusal: String?
         defer {
             let access = AccessRecord(principal: principal, operation: "logs", refusal: refusal)
-            Task { await self.engine.auditTrail.record(access) }
+            Task { await self.service.accessLog.record(access) }
         }
         do throws(ControlFailure) {
-            return try self.engine.log(request, as: principal)
+            return try self.service.log(request, as: principal)
         } catch {
             refusal = error.text
             throw error
+        }
+    }
+}
+
+extension AccessLog {
+    /// Performs and records a request from this machine.
+    ///
+    /// - Throws: ``ControlFailure`` for a refusal, and otherwise ``EngineError``.
+    func recording(
+        _ request: some AuditedRequest,
+        by principal: Principal,
+        _ perform: () async throws -> ControlResult
+    ) async throws -> ControlResult {
+        var access = AccessRecord(principal: principal, operation: request.operation)
+        access.run = request.auditedRun
+        return try await self.recording(access) { _ in
+            do {
+                return try await perform()
+            } catch  where !(error is ControlFailure) {
+                throw EngineError(describing: error)
+            }
         }
     }
 }

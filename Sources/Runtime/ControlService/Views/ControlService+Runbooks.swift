@@ -9,15 +9,16 @@ import RunReports
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 import SystemIO
 
 /// Lists, plans and starts the daemon's runbooks by name.
-extension Engine {
+extension ControlService {
     private static let parameterLimit = 4_096
 
     /// The loaded runbooks; one that serves several clusters is listed once for each.
     private var loadedRunbooks: [LoadedRunbook] {
-        self.daemon?.loadedRunbooks ?? []
+        self.engine.daemon?.loadedRunbooks ?? []
     }
 
     package func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry] {
@@ -92,7 +93,7 @@ extension Engine {
         guard (1...KeyedStarts.keyLimit).contains(idempotencyKey?.utf8.count ?? 1) else {
             throw ControlFailure(.invalid, "an idempotency key has 1 to \(KeyedStarts.keyLimit) bytes")
         }
-        guard let fresh = self.daemon?.nextRun() else {
+        guard let fresh = self.engine.daemon?.nextRun() else {
             throw .noDaemon
         }
         return try await ControlFailure.describing {
@@ -104,7 +105,7 @@ extension Engine {
                     request: ContentDigest(ofCanonical: [.string(runbook), try JSONEncoding.encode(options)])
                         .description,
                     run: fresh,
-                    at: self.clock.now
+                    at: self.engine.clock.now
                 )
                 run = try await self.keyedStarts.run(for: start) { id in
                     if try await self.store.runs(.identifierPrefix(id.text)).isEmpty {

@@ -4,25 +4,16 @@
 package import ControlAPI
 import RunCore
 import RunExecutor
-package import RunPlan
+import RunPlan
 import RunReports
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
+import SelfhealEngine
 import SocketAPI
-import Synchronization
-
-/// A manual run that is being passed to the daemon.
-package struct ManualRun: Sendable {
-    package let binding: RunBinding
-    package let source: String
-    package let isAnyway: Bool
-    /// Receives the run's progress, or its refusal.
-    package let follower: RunFollower
-}
 
 /// Accepts manual runs while the daemon is running.
-extension Engine {
+extension ControlService {
     package func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
         let progress = await self.start(order, named: nil, as: principal)
         let mayFollow: @Sendable (Principal) -> Bool = { [runbook = order.plan.runbook] in
@@ -43,8 +34,8 @@ extension Engine {
         do throws(ControlFailure) {
             let configuration = try self.configuration.cluster(named: order.cluster)
             let isSpanning = configuration.hasSeveralClusters && order.plan.spansClusters
-            guard let daemon = self.daemon,
-                let monitor = self.monitor(isSpanning ? .spanning : .cluster(configuration.inventory.home))
+            guard let daemon = self.engine.daemon,
+                let monitor = self.engine.monitor(isSpanning ? .spanning : .cluster(configuration.inventory.home))
             else {
                 throw ControlFailure(
                     .noDaemon,
@@ -73,7 +64,7 @@ extension Engine {
         return follower.stream
     }
 
-    /// Validates a request and binds it to this engine's configuration.
+    /// Validates a request and binds it to the engine's configuration.
     ///
     /// The client is untrusted, so its checks are repeated.
     private func bind(
@@ -129,7 +120,8 @@ extension Engine {
         do {
             _ = try await RunSecrets.parameters(of: binding)
             if !order.isAnyway,
-                let left = try await self.leftInDoubt(by: order.plan.runbook, inCluster: binding.inventory.home).first
+                let left = try await self.engine.leftInDoubt(by: order.plan.runbook, inCluster: binding.inventory.home)
+                    .first
             {
                 throw ControlFailure(.invalid, left.text, help: ControlFailure.anyway)
             }

@@ -6,6 +6,7 @@ import ControlAPI
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 import SystemIO
 
 /// Issues, checks and revokes API tokens, sign-in links and sessions.
@@ -23,8 +24,11 @@ struct CredentialService: Sendable {
     let users: StoredList<ProviderUser>
     let people: StoredList<KnownPerson>
     let audit: AuditTrail
+    private let accessLog: AccessLog
 
-    init(audit: AuditTrail) {
+    init(accessLog: AccessLog) {
+        let audit = accessLog.trail
+        self.accessLog = accessLog
         self.stored = StoredList(StateKeys.credentials, in: audit.store)
         self.users = StoredList(StateKeys.providerUsers, in: audit.store)
         self.people = StoredList(StateKeys.people, in: audit.store)
@@ -248,7 +252,7 @@ struct CredentialService: Sendable {
 
     func startSession(withLink code: Secret<String>) async throws -> Session? {
         guard let link = try await self.remove(code, .link), link.expiresAt > self.now else {
-            self.audit.count(anonymous: AccessRecord(principal: nil, operation: "sign-in link", refusal: ""))
+            self.accessLog.count(anonymous: AccessRecord(principal: nil, operation: "sign-in link", refusal: ""))
             return nil
         }
         let secret = try await self.issue(.session, to: (link.person, link.isListed), for: Self.sessionLifetime).secret
@@ -278,7 +282,7 @@ struct CredentialService: Sendable {
         guard let lifetime = configuration.oidc?.sessionLifetime, person != nil || !user.groups.isEmpty else {
             let caller = Principal.reader(user.unlistedName, by: .session(id: "none"))
             let reason = "the user with the subject '\(user.subject.printable)' has no access"
-            await self.audit.record(AccessRecord(principal: caller, operation: "single sign-on", refusal: reason))
+            await self.accessLog.record(AccessRecord(principal: caller, operation: "single sign-on", refusal: reason))
             throw ControlFailure(
                 .forbidden,
                 reason,

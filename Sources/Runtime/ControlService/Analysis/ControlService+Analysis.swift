@@ -8,9 +8,10 @@ import RunReports
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// Draws, verifies and simulates runbooks for remote callers.
-extension Engine {
+extension ControlService {
     package func graph(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> StepGraph {
         let drawing = PlanDrawing(of: try await self.plan(of: subject, as: principal))
         return StepGraph(

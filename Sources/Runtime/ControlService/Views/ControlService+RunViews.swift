@@ -2,14 +2,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+import RootCauses
 import RunCore
 import RunPlan
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// Lists and describes runs for remote callers.
-extension Engine {
+extension ControlService {
     private static let usualPage = 50
     private static let maxPage = 500
 
@@ -52,9 +54,9 @@ extension Engine {
             try principal.require(.read, on: summary.runbook, inEach: entry.clusters)
             let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
             var detail = view.detail(of: entry, from: line)
-            detail.cause = try await self.store.value(for: StateKeys.cause(ofRun: summary.id))
+            detail.cause = try await self.store.trigger(ofRun: summary.id)
             detail.diagnosis = detail.cause == nil ? nil : try await self.diagnosisDetail(of: RunID(summary.id))
-            detail.isPaging = try await self.pendingPages.exist(for: RunID(summary.id))
+            detail.isPaging = try await self.engine.pendingPages.exist(for: RunID(summary.id))
             detail.gates = view.gates(
                 for: principal,
                 in: try await self.configurationWithGroups(),
@@ -62,6 +64,32 @@ extension Engine {
             )
             return detail
         }
+    }
+
+    private func diagnosisDetail(of run: RunID) async throws -> DiagnosisDetail? {
+        guard !self.engine.isDiagnosing(run) else {
+            return DiagnosisDetail(at: nil, nodes: [], notes: [])
+        }
+        guard let diagnosis = try await self.store.diagnosis(ofRun: run.text) else {
+            return nil
+        }
+        let nodes = diagnosis.nodes.map { findings in
+            DiagnosedNode(
+                node: findings.node,
+                status: findings.status,
+                causes: findings.causes.map {
+                    CauseDetail(
+                        rule: $0.rule,
+                        title: $0.title,
+                        score: $0.score,
+                        evidence: $0.evidence,
+                        recommendation: $0.recommendation
+                    )
+                },
+                unchecked: findings.unchecked.map(\.text)
+            )
+        }
+        return DiagnosisDetail(at: diagnosis.at.milliseconds, nodes: nodes, notes: diagnosis.notes)
     }
 
     func entry(of summary: RunSummary) async throws -> RunEntry {

@@ -1,0 +1,99 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+import RunPlan
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import SocketAPI
+import Synchronization
+
+/// Streams lines of the daemon's log, or returns `nil` if too many clients follow it.
+package typealias LogReader = @Sendable (LogRequest) -> AsyncStream<String>?
+
+extension ControlService: ControlAPI {
+    package func perform(
+        _ request: OperatorRequest,
+        as principal: Principal
+    ) async throws(ControlFailure) -> ControlResult {
+        do {
+            let run = try await self.engine.findRun(request.run)
+            let result =
+                if case .vote = request {
+                    try await self.votes.takingTurn(in: run) { try await self.apply(request, as: principal, to: run) }
+                } else {
+                    try await self.apply(request, as: principal, to: run)
+                }
+            if case .settled = result {
+                await self.engine.reportIfSettled(run)
+            }
+            return result
+        } catch {
+            throw ControlFailure(describing: error)
+        }
+    }
+
+    private func apply(_ request: OperatorRequest, as principal: Principal, to run: RunID) async throws -> ControlResult
+    {
+        let operators = OperatorService(
+            configuration: try await self.configurationWithGroups(),
+            acknowledge: self.engine.pendingPages.acknowledge,
+            withdrawn: self.credentials.withdrawnApprovals
+        )
+        return try await self.engine.reaching(run) { try await operators.perform(request, as: principal, on: $0) }
+    }
+
+    package func perform(
+        _ request: DaemonRequest,
+        as principal: Principal
+    ) async throws(ControlFailure) -> ControlResult {
+        if case .debug(let request) = request {
+            return try await self.debug(request, as: principal)
+        }
+        if case .why(let runbook, let cluster) = request, self.engine.daemon != nil {
+            var scope = Permission.Scope.allClusters
+            if cluster != nil || !self.configuration.hasSeveralClusters,
+                let selected = try? self.configuration.cluster(named: cluster)
+            {
+                scope = .cluster(selected.inventory.clusterName)
+            }
+            try principal.require(.read, on: runbook ?? Permission.everything, in: scope)
+            return .explanation(try await self.engine.explain(runbook, inCluster: cluster))
+        }
+        try principal.requireFreezePermission(for: request, in: self.configuration)
+        return try await ControlFailure.describing { try await self.engine.changeFreezes(request, by: principal.name) }
+    }
+
+    package func perform(
+        _ request: CredentialRequest,
+        as principal: Principal
+    ) async throws(ControlFailure) -> ControlResult {
+        try await ControlFailure.describing {
+            try await self.credentials.perform(request, as: principal, in: self.configuration)
+        }
+    }
+
+    package func log(_ request: LogRequest, as principal: Principal) throws(ControlFailure) -> AsyncStream<String> {
+        try principal.require(.read, on: Permission.everything)
+        guard let reader = self.logReader.withLock({ $0 }) else {
+            throw ControlFailure(
+                .noDaemon,
+                "the running engine is not a daemon and has no log; use 'selfheal show' to see its runs"
+            )
+        }
+        guard let lines = reader(request) else {
+            throw ControlFailure(.unavailable, "too many clients are following the log; try again without '--follow'")
+        }
+        return lines.mapped { line in
+            let mayRead = self.configuration.current(principal)?.may(.read, on: Permission.everything) ?? false
+            return mayRead ? line : nil
+        }
+    }
+
+    /// Makes the daemon's log available to `selfheal logs`.
+    package func attachLog(_ reader: @escaping LogReader) {
+        self.logReader.withLock { $0 = reader }
+    }
+}
