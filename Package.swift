@@ -187,10 +187,10 @@ let package = Package(
         module(
             "Runtime/ProjectFiles",
             [
-                "CELExpressions", "CLinux", "CPages", "Doctor", "Escalations", "InventoryImport", "Monitoring",
-                "RunCore", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
-                "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration",
-                "SelfhealEngine",
+                "CELExpressions", "CLinux", "CPages", "Doctor", "Escalations", "ExternalSources", "InventoryImport",
+                "Monitoring", "NodeDiscovery", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler",
+                "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SecretSources",
+                "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),
         module(
@@ -276,11 +276,12 @@ let package = Package(
         module(
             "Runtime/SelfhealDaemon",
             [
-                "Backups", "Console", "ControlAPI", "ControlService", "ControlSocket", "Doctor", "ExternalSources",
-                "HTTPService", "Leadership", "Logging", "Monitoring", "Notifications", "Outbox", "Peers",
-                "PostgresStorage", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage",
-                "RunTracing", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
-                "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
+                "Backups", "CLinux", "Console", "ControlAPI", "ControlService", "ControlSocket", "CurlTransfer",
+                "Doctor", "ExternalSources", "HTTPService", "Leadership", "Logging", "Monitoring", "NodeDiscovery",
+                "Notifications", "Outbox", "Peers", "PostgresClient", "PostgresStorage", "ProjectFiles", "RootCauses",
+                "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing", "RunVocabulary",
+                "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals",
+                "SocketAPI", "SystemIO", "WebAPI",
             ]
         ),
 

@@ -40,10 +40,22 @@ final class Service: Sendable {
     /// The input that the daemon reads on its next reload.
     private let next: Next
 
-    private final class Next: Sendable {
+    private final class Next: ReloadSource {
         let value = Mutex<(state: Int, load: (@Sendable () throws -> (SelfhealConfiguration, [Daemon.Runbook]))?)>(
             (0, nil)
         )
+
+        var state: String { "\(self.value.withLock { $0.state })" }
+        var access: AccessRules? { nil }
+
+        func load() throws -> LoadedFiles {
+            guard let (configuration, runbooks) = try self.value.withLock({ $0.load })?() else {
+                throw EventNotLogged(description: "nothing was changed")
+            }
+            return LoadedFiles(configuration: configuration, runbooks: runbooks)
+        }
+
+        func adopt(_ configuration: SelfhealConfiguration) {}
     }
 
     /// Makes the daemon reload from this closure instead of its files.
@@ -157,9 +169,10 @@ final class Service: Sendable {
         let next = Next()
         let names = Mutex(0)
         let life = UUID().uuidString.prefix(6).lowercased()
+        let runbooks = [try Self.runbook(directory, triggers: triggers, body: body)]
         let daemon = Daemon(
             control: control,
-            runbooks: [try Self.runbook(directory, triggers: triggers, body: body)],
+            runbooks: runbooks,
             dependencies: Daemon.Dependencies(
                 logger: Logger(clock: engine.clock) { entry in journal.lines.withLock { $0.append(entry) } },
                 observer: { _ in Silent() },
@@ -170,15 +183,10 @@ final class Service: Sendable {
                     }
                     return RunID("\(life)-\(number)")
                 },
-                source: Daemon.Source(
-                    loaded: "0",
-                    state: { "\(next.value.withLock { $0.state })" },
-                    load: {
-                        guard let load = next.value.withLock({ $0.load }) else {
-                            throw EventNotLogged(description: "nothing was changed")
-                        }
-                        return try load()
-                    }
+                reloader: Reloader(
+                    next,
+                    files: LoadedFiles(configuration: engine.configuration, runbooks: runbooks),
+                    state: "0"
                 )
             )
         )

@@ -79,6 +79,15 @@ package enum TextFile {
         BuiltinPath.name(in: path) == nil ? access(path, F_OK) == 0 : (try? self.read(path).get()) != nil
     }
 
+    /// Returns a text that changes when the file does.
+    package static func changeMark(of path: String) -> String {
+        var status = stat()
+        guard stat(path, &status) == 0 else {
+            return "-"
+        }
+        return "\(status.st_ino) \(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)"
+    }
+
     private static var lastProblem: Problem {
         Problem(reason: String(cString: strerror(errno)).lowercased(), isMissing: errno == ENOENT)
     }

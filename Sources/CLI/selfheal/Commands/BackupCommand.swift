@@ -152,20 +152,6 @@ struct BackupCommand: ParsableCommand {
         }
     }
 
-    /// Refuses a schedule whose key or credentials are missing, which would otherwise fail only when it is due.
-    static func checkSchedule(_ settings: BackupSettings) throws {
-        guard settings.schedule != nil else {
-            return
-        }
-        do throws(BackupError) {
-            _ = try settings.keys()
-            _ = try BackupLocation(nil, settings: settings, environment: Environment.all)
-        } catch {
-            Terminal.printMessage("'disaster_recovery.backup' cannot be used: \(error)")
-            throw ExitCode.askedWrongly
-        }
-    }
-
     private static func size(_ bytes: Int) -> String {
         bytes < 10 << 20 ? "\((bytes + 1_023) >> 10) KiB" : "\(bytes >> 20) MiB"
     }

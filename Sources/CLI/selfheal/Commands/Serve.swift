@@ -9,7 +9,6 @@ import Glibc
 import Leadership
 import Logging
 import Monitoring
-import NodeDiscovery
 import RunCore
 import RunPlan
 import RunPorts
@@ -48,19 +47,11 @@ struct Serve: AsyncParsableCommand {
     var logFile: String?
 
     func run() async throws {
-        let files = ServiceFiles(configuration: self.configuration, runbooks: self.files)
-        let firstState = await files.firstState()
-        let first = try files.loadConfiguration()
-        var loaded = LoadedFiles(state: firstState, configuration: first, runbooks: try files.runbooks(of: first))
-        files.adoptSecrets(of: first)
-        try self.prepareLog(first)
-        let target = LogTarget()
-        let log = LogBuffer { target.write($0) }
-        let adopt: @Sendable (SelfhealConfiguration) -> Void = { configuration in
-            target.adopt(self.logging(configuration))
-            log.limitEntries(to: configuration.logging.entryBytes)
-        }
-        adopt(first)
+        let output = DaemonLog(format: self.format, file: self.logFile)
+        let log = output.buffer
+        let files = ServiceFiles(loader: self.configuration.loader, runbooks: self.files, log: output)
+        let reloader = try await Self.load(files)
+        let first = reloader.current.configuration
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())
         let signals = DaemonSignals(manager: manager, log: log) { files.requestReload() }
         defer { withExtendedLifetime(signals) {} }
@@ -72,22 +63,21 @@ struct Serve: AsyncParsableCommand {
             control =
                 first.storePostgres == nil
                 ? try ControlService(Engine.open(first))
-                : try await self.waitForElection(
-                    &loaded,
-                    from: files,
+                : try await Candidate(
+                    reloader: reloader,
+                    version: Selfheal.version,
                     logger: followerLogger,
-                    log: log,
                     manager: manager
                 )
+                .becomeLeader { Self.restartAsFollower(because: $0, logger: followerLogger, log: log) }
         } catch {
             log.flush(within: .seconds(1))
             Terminal.printMessage(EngineError(describing: error).message)
             throw ExitCode.weFailed
         }
         let engine = control.engine
-        let (configuration, runbooks) = (loaded.configuration, loaded.runbooks)
-        adopt(configuration)
-        target.follow(engine.debugControls)
+        let (configuration, runbooks) = (reloader.current.configuration, reloader.current.runbooks)
+        output.target.follow(engine.debugControls)
         signals.attach(control)
         control.attachLog { request in
             log.entries(last: request.logLines, following: request.isFollowing)?.mapped { $0.json }
@@ -101,26 +91,9 @@ struct Serve: AsyncParsableCommand {
                 nextRun: { RunNaming.fresh() },
                 diagnose: { try await Diagnose.triggeredRun($0, $1, isUp: $2) },
                 manager: manager,
-                source: Daemon.Source(
-                    loaded: loaded.state,
-                    state: { files.state },
-                    load: {
-                        let loaded = try files.load()
-                        try self.prepareLog(loaded.0)
-                        return loaded
-                    },
-                    adopted: { configuration in
-                        files.adoptSecrets(of: configuration)
-                        adopt(configuration)
-                    },
-                    backups: files.backupInputs,
-                    discovery: Daemon.DiscoveryStatus(
-                        problems: { files.discoveryProblems },
-                        missingVoters: { files.missingVoters },
-                        takeDropped: { ConfigurationOption.discovery.takeDropped() }
-                    ),
-                    access: { files.access }
-                ),
+                reloader: reloader,
+                backups: files.backupInputs,
+                discovery: files.discoveryStatus,
                 giveUp: { reason in
                     if engine.hasLostSharedStore {
                         Self.restartAsFollower(because: reason, logger: followerLogger, log: log)
@@ -149,20 +122,27 @@ struct Serve: AsyncParsableCommand {
         }
     }
 
-    /// Returns the log settings, with options overriding the configuration.
-    private func logging(_ configuration: SelfhealConfiguration) -> LogSettings {
-        var settings = configuration.logging
-        settings.format = self.format ?? settings.format
-        settings.file = self.logFile ?? settings.file
-        return settings
+    /// Loads the files for the first time, or exits after their errors have been printed.
+    private static func load(_ files: ServiceFiles) async throws -> Reloader {
+        let state = await files.firstState()
+        do {
+            let loaded = try files.load()
+            files.adopt(loaded.configuration)
+            return Reloader(files, files: loaded, state: state)
+        } catch let failure as LoadFailure {
+            switch failure {
+            case .invalid: throw ExitCode.negativeResult
+            case .unusable: throw ExitCode.askedWrongly
+            case .system: throw ExitCode.weFailed
+            }
+        }
     }
 
-    private func prepareLog(_ configuration: SelfhealConfiguration) throws {
-        do throws(LogTarget.Failure) {
-            try LogTarget.prepare(self.logging(configuration))
-        } catch {
-            Terminal.printMessage(error.text)
-            throw ExitCode.weFailed
+    private static func restartAsFollower(because reason: String, logger: Logger, log: LogBuffer) -> Never {
+        Reexecution.restart {
+            logger.log(.warning, event: "leadership_lost", "\(reason); restarting as a follower", fields: [])
+            log.flush(within: .milliseconds(100))
+            DaemonSignals.prepareForExec()
         }
     }
 

@@ -9,7 +9,6 @@ import ProjectFiles
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
-import SecretSources
 import SelfhealConfiguration
 import SelfhealEngine
 
@@ -169,41 +168,24 @@ struct ConfigurationOption: ParsableArguments {
     func loadFiles(
         leavingOutIncompleteChannels: Bool = false,
         environment: String? = nil,
-        needsCurrentNodes: Bool = true,
-        external: ExternalLoad? = nil
+        needsCurrentNodes: Bool = true
     ) throws -> LoadedConfiguration {
-        var sources = self.layers.sources
-        sources.overlay = environment ?? sources.overlay
-        sources.readExternal = external?.reader ?? sources.readExternal
-        switch TextFile.read(self.resolvedPath) {
-        case .success(let bytes):
-            let document = YAMLDocument.parse(path: self.resolvedPath, bytes: bytes, features: .configuration)
-            func load() -> LoadedConfiguration {
-                SelfhealConfiguration.load(
-                    document,
-                    from: sources,
-                    baseDirectory: TextFile.directory(of: self.resolvedPath),
-                    leavingOutIncompleteChannels: leavingOutIncompleteChannels
-                )
-            }
-            let loaded = load()
-            guard let discovery = loaded.discovery else {
-                return loaded
-            }
-            // A source's token may be in Vault. A running daemon keeps the servers of the configuration in effect.
-            if SecretReading.external == nil, let configuration = loaded.configuration ?? loaded.partial {
-                ExternalSources.adopt(configuration)
-            }
-            sources.discovered = Self.discovery.nodes(of: discovery, prefersRemembered: !needsCurrentNodes)
-            sources.requiresDiscovered = needsCurrentNodes
-            for problem in Self.discovery.problems(of: discovery) {
-                Terminal.printMessage("warning: \(problem)")
-            }
-            return load()
-        case .failure(let problem):
-            Terminal.printMessage("the configuration '\(self.resolvedPath)' cannot be read: \(problem.reason)")
-            Terminal.printMessage("help: pass one with --config, or create one with 'selfheal init'")
+        var loader = self.loader
+        loader.sources.overlay = environment ?? loader.sources.overlay
+        guard
+            let loaded = loader.load(
+                leavingOutIncompleteChannels: leavingOutIncompleteChannels,
+                needsCurrentNodes: needsCurrentNodes
+            )
+        else {
             throw ExitCode.askedWrongly
+        }
+        return loaded
+    }
+
+    var loader: ConfigurationLoader {
+        ConfigurationLoader(path: self.resolvedPath, sources: self.layers.sources, discovery: Self.discovery) {
+            Terminal.printMessage($0)
         }
     }
 

@@ -4,6 +4,7 @@
 import ControlService
 import Glibc
 import NodeDiscovery
+import ProjectFiles
 import SelfhealConfiguration
 import SelfhealEngine
 
@@ -24,7 +25,7 @@ extension ConfigurationOption {
             try? await control.applyRemovals()
             var (files, read, previous) = ([self.resolvedPath], [String](), [String]())
             while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
-                let marks = files.map(ServiceFiles.mark)
+                let marks = files.map(TextFile.changeMark)
                 defer { previous = marks }
                 // A file that has changed since the last check may be half written.
                 guard marks != read, marks == previous else {

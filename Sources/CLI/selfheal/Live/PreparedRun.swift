@@ -79,21 +79,6 @@ struct PreparedRun {
         return settled.plan
     }
 
-    /// Runs the preflight checks for a plan that is not being started.
-    ///
-    /// If any fails, prints all problems and exits with status 2.
-    static func requirePreflight(
-        of plan: Plan,
-        in runbook: RunbookFile,
-        requestedBy requester: PersonName,
-        _ configuration: SelfhealConfiguration
-    ) throws {
-        try self.expectNone(
-            RunbookFit.mismatches(of: plan, in: runbook, requestedBy: requester, configuration),
-            in: runbook
-        )
-    }
-
     private static func expectNone(_ diagnostics: [Diagnostic], in runbook: RunbookFile) throws {
         if !diagnostics.isEmpty {
             let usesColour = Terminal.usesColour(on: STDERR_FILENO)

@@ -10,14 +10,14 @@ import PostgresStorage
 import RunStorage
 import RunVocabulary
 import SQLiteStorage
-package import SelfhealConfiguration
+import SelfhealConfiguration
 import SelfhealEngine
 
 /// A daemon with a shared store, from its start until it becomes the leader.
 ///
 /// A process leads at most once. When its lease ends, it starts again as a new candidate, which is as safe as a crash.
 package struct Candidate: Sendable {
-    private let configuration: @Sendable () -> SelfhealConfiguration
+    private let reloader: Reloader
     private let logger: Logger
     private let manager: SystemdNotifier
     private let database: PostgresDatabase
@@ -26,17 +26,21 @@ package struct Candidate: Sendable {
 
     /// Locks the local directory; it does not connect to the store yet.
     package init(
-        configuration: @escaping @Sendable () -> SelfhealConfiguration,
+        reloader: Reloader,
         version: String,
         logger: Logger,
         manager: SystemdNotifier
     ) throws {
-        (self.configuration, self.logger, self.manager) = (configuration, logger, manager)
-        let first = configuration()
+        (self.reloader, self.logger, self.manager) = (reloader, logger, manager)
+        let first = reloader.current.configuration
         self.database = try StoreAccess.database(of: first)
         self.lock = try StoreAccess.lockDirectory(first)
         let identity = try InstanceIdentity(daemonOf: first, version: version)
         self.election = Election(first, as: identity, in: self.database, isDaemon: true)
+    }
+
+    private var configuration: @Sendable () -> SelfhealConfiguration {
+        { [reloader = self.reloader] in reloader.current.configuration }
     }
 
     /// Serves as a follower until this instance has the lease, and then opens its engine.
@@ -81,6 +85,12 @@ package struct Candidate: Sendable {
             }
             group.addTask { try await self.campaign(onEnd: onEnd) }
             group.addTask {
+                while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
+                    self.reloadIfChanged()
+                }
+                return nil
+            }
+            group.addTask {
                 self.manager.send("READY=1\nSTATUS=following")
                 while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
                     self.manager.send("WATCHDOG=1")
@@ -92,6 +102,24 @@ package struct Candidate: Sendable {
                 throw CancellationError()
             }
             return lease
+        }
+    }
+
+    /// Keeps the files current, so that this instance probes and later leads with them.
+    private func reloadIfChanged() {
+        let outcome = self.reloader.check { configuration in
+            guard configuration.hasStore(of: self.configuration()) else {
+                throw EngineError("changing 'store:' or 'high_availability:' needs a restart")
+            }
+        }
+        switch outcome {
+        case .applied:
+            let text = "the configuration and the runbooks were reloaded"
+            self.logger.log(.info, event: "configuration", text, fields: [])
+        case .refused:
+            let text = "the changed files have errors or need a restart; the previous ones stay in effect"
+            self.logger.log(.error, event: "configuration_kept", text, fields: [])
+        case nil: break
         }
     }
 

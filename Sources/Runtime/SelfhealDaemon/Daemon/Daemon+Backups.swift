@@ -15,7 +15,7 @@ extension Daemon {
     private static let backupProblem = "backup"
 
     func createScheduledBackups() async {
-        guard let inputs = self.dependencies.source?.backups else {
+        guard let inputs = self.dependencies.backups else {
             return
         }
         var schedule = BackupSchedule(engine: self.engine, environment: inputs.environment, files: inputs.files)

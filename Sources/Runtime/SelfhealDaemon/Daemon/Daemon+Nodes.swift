@@ -32,7 +32,7 @@ extension Daemon {
 
     /// Notifies operators of nodes that were dropped while they were not up, and of changes to the missing voters.
     func reportVanishedNodes(known: inout [String]) async {
-        guard let discovery = self.dependencies.source?.discovery else {
+        guard let discovery = self.dependencies.discovery else {
             return
         }
         if case let dropped = discovery.takeDropped(), !dropped.isEmpty {
@@ -66,7 +66,7 @@ extension Daemon {
 
     /// Notifies operators once when node discovery starts to fail, and once when it works again.
     func reportDiscovery(wasFailing: inout Bool) async {
-        let problems = self.dependencies.source?.discovery?.problems() ?? []
+        let problems = self.dependencies.discovery?.problems() ?? []
         guard problems.isEmpty == wasFailing else {
             return
         }

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlService
-import ExternalSources
 import HTTPService
 import Logging
 import Monitoring
@@ -14,40 +13,36 @@ import Synchronization
 
 /// Applies a changed configuration.
 extension Daemon {
-    /// Reloads the configuration, and passes it to all monitors.
+    /// Passes changed files to the engine and all monitors.
     ///
-    /// An invalid one only removes access, and operators are notified.
-    func reload() async {
-        guard let source = self.dependencies.source else {
-            return
-        }
-        let result = Result { try source.load() }
-        guard let (configuration, runbooks) = try? result.get() else {
-            if case .failure(is ExternalLoad.Postponed) = result {
-                return
-            }
-            return await self.keep("see standard error, or run 'selfheal config check'" + self.withdrawAccess())
-        }
+    /// Invalid ones only remove access, and operators are notified.
+    func reloadIfChanged() async {
         let old = self.engine.configuration
-        do throws(EngineError) {
-            guard old.http?.address == configuration.http?.address, old.http?.port == configuration.http?.port else {
-                throw EngineError("changing 'http: { listen: … }' needs a restart")
-            }
-            guard (old.http?.tls == nil) == (configuration.http?.tls == nil) else {
-                throw EngineError("adding or removing 'http: { tls: … }' needs a restart")
-            }
-            guard old.monitorScopes.map(old.label) == configuration.monitorScopes.map(configuration.label) else {
-                throw EngineError("adding, removing or renaming one of several clusters needs a restart")
-            }
-            let tls = try ListenerTLS.load(configuration)
-            try self.engine.reconfigure(configuration)
-            self.listenerTLS.current.withLock { $0 = tls }
-        } catch {
-            let reason = error.message + (await self.withdrawAccess())
-            Task { await self.keep(reason) }
-            return
+        switch self.dependencies.reloader?.check(applying: self.reconfigureEngine) {
+        case .applied(let files): await self.adopt(files, replacing: old)
+        case .refused(let reason, let access): await self.keep(reason + self.withdrawAccess(notIn: access))
+        case nil: break
         }
-        source.adopted(configuration)
+    }
+
+    private func reconfigureEngine(_ configuration: SelfhealConfiguration) throws {
+        let old = self.engine.configuration
+        guard old.http?.address == configuration.http?.address, old.http?.port == configuration.http?.port else {
+            throw EngineError("changing 'http: { listen: … }' needs a restart")
+        }
+        guard (old.http?.tls == nil) == (configuration.http?.tls == nil) else {
+            throw EngineError("adding or removing 'http: { tls: … }' needs a restart")
+        }
+        guard old.monitorScopes.map(old.label) == configuration.monitorScopes.map(configuration.label) else {
+            throw EngineError("adding, removing or renaming one of several clusters needs a restart")
+        }
+        let tls = try ListenerTLS.load(configuration)
+        try self.engine.reconfigure(configuration)
+        self.listenerTLS.current.withLock { $0 = tls }
+    }
+
+    private func adopt(_ files: LoadedFiles, replacing old: SelfhealConfiguration) async {
+        let (configuration, runbooks) = (files.configuration, files.runbooks)
         await self.applyRemovals()
         self.metrics.watch(configuration.spanningInventory)
         self.nodeHealthTable.watch(configuration.spanningInventory)
@@ -67,8 +62,8 @@ extension Daemon {
     }
 
     /// Applies the removals in a refused configuration, and returns a remark about them for its notice.
-    private func withdrawAccess() async -> String {
-        guard let rules = self.dependencies.source?.access() else {
+    private func withdrawAccess(notIn rules: AccessRules?) async -> String {
+        guard let rules else {
             return ". 'people:' could not be read, so no access was removed"
         }
         let old = self.engine.configuration

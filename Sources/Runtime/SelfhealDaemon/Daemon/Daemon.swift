@@ -32,8 +32,11 @@ package struct Daemon: Sendable {
         /// Without it, triggered runs are not diagnosed.
         package var diagnose: Diagnose?
         package var manager: SystemdNotifier
-        /// The source from which the configuration can be reloaded.
-        package var source: Source?
+        /// Without it the configuration never changes.
+        package var reloader: Reloader?
+        /// Without them the daemon creates no backups.
+        package var backups: BackupInputs?
+        package var discovery: DiscoveryStatus?
         /// A replacement for the engine's probe runner, for benchmarks.
         package var monitors: (any ProbeRunner)?
         /// Exits the process after a store failure, so that the next process reopens the store.
@@ -51,7 +54,9 @@ package struct Daemon: Sendable {
             nextRun: @escaping @Sendable () -> RunID,
             diagnose: Diagnose? = nil,
             manager: SystemdNotifier = SystemdNotifier(environment: [:], process: 0),
-            source: Source? = nil,
+            reloader: Reloader? = nil,
+            backups: BackupInputs? = nil,
+            discovery: DiscoveryStatus? = nil,
             monitors: (any ProbeRunner)? = nil,
             giveUp: @escaping @Sendable (_ reason: String) -> Void = { _ in },
             instances: (@Sendable () -> InstanceView)? = nil,
@@ -65,50 +70,12 @@ package struct Daemon: Sendable {
             self.nextRun = nextRun
             self.diagnose = diagnose
             self.manager = manager
-            self.source = source
+            self.reloader = reloader
+            self.backups = backups
+            self.discovery = discovery
             self.monitors = monitors
             self.giveUp = giveUp
             self.instances = instances
-        }
-    }
-
-    package struct Source: Sendable {
-        /// The state of the files before the first load, or `nil` to use their state at startup.
-        package var loaded: String?
-        /// Returns a text that changes when a file changes or a reload is requested.
-        ///
-        /// It must not block.
-        package var state: @Sendable () -> String
-        /// Reloads everything.
-        ///
-        /// If it throws, the errors have been printed to standard error, unless the load is only postponed.
-        package var load: @Sendable () throws -> (SelfhealConfiguration, [Runbook])
-        /// Called when a loaded configuration takes effect.
-        ///
-        /// It must not block.
-        package var adopted: @Sendable (SelfhealConfiguration) -> Void
-        /// Without them the daemon creates no backups.
-        package var backups: BackupInputs?
-        package var discovery: DiscoveryStatus?
-        /// Returns the access that the last load found, even if it failed, or `nil` if that is unknown.
-        package var access: @Sendable () -> AccessRules?
-
-        package init(
-            loaded: String? = nil,
-            state: @escaping @Sendable () -> String,
-            load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Runbook]),
-            adopted: @escaping @Sendable (SelfhealConfiguration) -> Void = { _ in },
-            backups: BackupInputs? = nil,
-            discovery: DiscoveryStatus? = nil,
-            access: @escaping @Sendable () -> AccessRules? = { nil }
-        ) {
-            self.discovery = discovery
-            self.access = access
-            self.backups = backups
-            self.loaded = loaded
-            self.state = state
-            self.load = load
-            self.adopted = adopted
         }
     }
 
@@ -249,7 +216,6 @@ package struct Daemon: Sendable {
         let manager = self.dependencies.manager
         let monitors = self.monitors
         var isReady = false
-        var files = FileState(self.dependencies.source.map { $0.loaded ?? $0.state() } ?? "")
         var marks = monitors.map { _ in ClusterMonitor.Checkpoint() }
         var knownOffset = Milliseconds.zero
         var isDiscoveryFailing = false
@@ -257,10 +223,7 @@ package struct Daemon: Sendable {
         var memory = MemoryGovernor()
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(500), clock: .continuous)
-            if let source = self.dependencies.source, files.hasSettled(source.state()) {
-                await self.reload()
-                files.adopt(source.state())
-            }
+            await self.reloadIfChanged()
             await self.reportDiscovery(wasFailing: &isDiscoveryFailing)
             await self.reportVanishedNodes(known: &missingVoters)
             await self.checkMemory(&memory)

@@ -1,23 +1,22 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ArgumentParser
+import Backups
 import ExternalSources
 import Glibc
 import Monitoring
 import NodeDiscovery
 import PostgresClient
-import ProjectFiles
+package import ProjectFiles
 import RunPlan
 import RunVocabulary
 import RunbookSource
-import SelfhealConfiguration
-import SelfhealDaemon
+package import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 
 /// The daemon's input files: the configuration and the runbooks that it may start.
-final class ServiceFiles: Sendable {
+package final class ServiceFiles: ReloadSource {
     private struct Found {
         /// The files that make up the configuration, including those that would be read if they existed.
         var configuration: [String]
@@ -38,23 +37,26 @@ final class ServiceFiles: Sendable {
         var trials: [String: String?] = [:]
     }
 
-    private let configuration: ConfigurationOption
+    private let loader: ConfigurationLoader
     private let runbooks: [String]
+    private let log: any LogDestination
     private let found: Mutex<Found>
 
-    init(configuration: ConfigurationOption, runbooks: [String]) {
-        self.configuration = configuration
+    /// `runbooks` are watched in addition to those in the configuration.
+    package init(loader: ConfigurationLoader, runbooks: [String], log: any LogDestination) {
+        self.loader = loader
         self.runbooks = runbooks
-        self.found = Mutex(Found(configuration: [configuration.resolvedPath]))
+        self.log = log
+        self.found = Mutex(Found(configuration: [loader.path]))
     }
 
     /// Finds the files to watch and records their state before they are loaded, so that a change during loading is
     /// noticed and causes a reload.
     ///
     /// A pipe can be read only once and does not change.
-    func firstState() async -> String {
+    package func firstState() async -> String {
         var status = stat()
-        guard stat(self.configuration.resolvedPath, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+        guard stat(self.loader.path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             return self.state
         }
         for _ in 0..<Self.externalRounds {
@@ -78,77 +80,82 @@ final class ServiceFiles: Sendable {
     private static let externalRounds = 4
 
     private func loadFiles(_ external: ExternalLoad, leavingOutIncompleteChannels: Bool) throws -> LoadedConfiguration {
-        let loaded = try self.configuration.loadFiles(
-            leavingOutIncompleteChannels: leavingOutIncompleteChannels,
-            external: external
-        )
+        var loader = self.loader
+        loader.sources.readExternal = external.reader
+        guard let loaded = loader.load(leavingOutIncompleteChannels: leavingOutIncompleteChannels) else {
+            throw LoadFailure.unusable
+        }
         if let configuration = loaded.configuration {
             external.prefetch(for: configuration)
         }
         return loaded
     }
 
-    /// Makes the process use the secrets of a configuration that has taken effect.
-    func adoptSecrets(of configuration: SelfhealConfiguration) {
+    package func adopt(_ configuration: SelfhealConfiguration) {
+        self.log.adopt(configuration)
         ExternalSources.adopt(configuration, servingPlans: self.found.withLock { $0.plans })
         configuration.storePostgres.flatMap { try? PostgresURL($0) }?.adoptPassword()
     }
 
     /// Requests a reload of all files.
-    func requestReload() {
+    package func requestReload() {
         self.found.withLock { $0.requests += 1 }
     }
 
     /// Keeps asking the sources of discovered nodes, and requests a reload when their answers change.
-    func keepDiscovering() async {
+    package func keepDiscovering() async {
         while (try? await Task.sleep(for: .seconds(1), clock: .continuous)) != nil {
             if let discovery = self.found.withLock({ $0.discovery }),
-                await ConfigurationOption.discovery.refresh(discovery)
+                await self.loader.discovery.refresh(discovery)
             {
                 self.requestReload()
             }
         }
     }
 
-    var discoveryProblems: [String] {
-        self.found.withLock { $0.discovery }.map(ConfigurationOption.discovery.problems) ?? []
+    private var discoveryProblems: [String] {
+        self.found.withLock { $0.discovery }.map(self.loader.discovery.problems) ?? []
     }
 
-    var missingVoters: [String] {
-        self.found.withLock { $0.discovery }.map(ConfigurationOption.discovery.missingVoters) ?? []
+    private var missingVoters: [String] {
+        self.found.withLock { $0.discovery }.map(self.loader.discovery.missingVoters) ?? []
     }
 
-    var access: AccessRules? {
+    package var discoveryStatus: Daemon.DiscoveryStatus {
+        Daemon.DiscoveryStatus(
+            problems: { self.discoveryProblems },
+            missingVoters: { self.missingVoters },
+            takeDropped: { self.loader.discovery.takeDropped() }
+        )
+    }
+
+    package var access: AccessRules? {
         self.found.withLock { $0.access }
     }
 
     /// A fingerprint that changes when a file or an external value changes, or a reload is requested.
-    var state: String {
+    package var state: String {
         let found = self.found.withLock { $0 }
         // A runbook's tests determine whether it may start without approval.
         let files = found.configuration + found.runbooks + found.runbooks.compactMap(TestFiles.beside)
-        return files.map { "\($0)\t\(Self.mark($0))" }.joined(separator: "\n")
+        return files.map { "\($0)\t\(TextFile.changeMark(of: $0))" }.joined(separator: "\n")
             + "\n\t\(found.requests) \(ExternalSources.generation)"
     }
 
-    static func mark(_ path: String) -> String {
-        var status = stat()
-        guard stat(path, &status) == 0 else {
-            return "-"
-        }
-        return "\(status.st_ino) \(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)"
-    }
-
-    /// Reloads all files, or prints their errors to standard error.
-    func load() throws -> (SelfhealConfiguration, [Daemon.Runbook]) {
+    package func load() throws -> LoadedFiles {
         let configuration = try self.loadConfiguration()
-        return (configuration, try self.runbooks(of: configuration))
+        let runbooks = try self.runbooks(of: configuration)
+        if let problem = self.log.prepare(configuration) {
+            self.loader.report(problem)
+            throw LoadFailure.system
+        }
+        return LoadedFiles(configuration: configuration, runbooks: runbooks)
     }
 
     /// Loads the configuration or reports its errors.
     ///
     /// In both cases, the files that it names become the watched files.
-    func loadConfiguration() throws -> SelfhealConfiguration {
+    private func loadConfiguration() throws -> SelfhealConfiguration {
         self.found.withLock { $0.access = nil }
         // A running daemon never waits for Vault or Consul.
         let external = ExternalLoad(waits: !self.found.withLock { $0.isWatching })
@@ -162,14 +169,45 @@ final class ServiceFiles: Sendable {
             // An invalid file leaves the previous configuration in use.
             found.discovery = loaded.configuration == nil ? found.discovery : loaded.discovery
         }
-        let configuration = try self.configuration.report(loaded).configuration
-        try BackupCommand.checkSchedule(configuration.backup)
+        self.report(loaded.diagnostics, in: loaded.files)
+        guard let configuration = loaded.configuration else {
+            throw LoadFailure.invalid
+        }
+        try self.checkSchedule(configuration.backup)
         self.found.withLock { $0.loaded = (configuration, loaded.files.map(\.path)) }
         return configuration
     }
 
-    var backupInputs: Daemon.BackupInputs {
-        Daemon.BackupInputs(environment: Environment.all) {
+    /// Refuses a schedule whose key or credentials are missing, which would otherwise fail only when it is due.
+    private func checkSchedule(_ settings: BackupSettings) throws {
+        guard settings.schedule != nil else {
+            return
+        }
+        do throws(BackupError) {
+            _ = try settings.keys()
+            _ = try BackupLocation(nil, settings: settings, environment: self.loader.sources.environment)
+        } catch {
+            self.loader.report("'disaster_recovery.backup' cannot be used: \(error)")
+            throw LoadFailure.unusable
+        }
+    }
+
+    private func report(_ diagnostics: [Diagnostic], in files: [SourceFile]) {
+        if !diagnostics.isEmpty {
+            self.loader.report(DiagnosticRenderer(files: files).render(diagnostics))
+        }
+    }
+
+    /// Reports the diagnostics, and throws if one is an error.
+    private func requireNoErrors(_ diagnostics: [Diagnostic], in files: [SourceFile]) throws {
+        self.report(diagnostics, in: files)
+        if diagnostics.hasErrors {
+            throw LoadFailure.unusable
+        }
+    }
+
+    package var backupInputs: Daemon.BackupInputs {
+        Daemon.BackupInputs(environment: self.loader.sources.environment) {
             guard let (configuration, sources) = self.found.withLock({ $0.loaded }) else {
                 return []
             }
@@ -181,8 +219,8 @@ final class ServiceFiles: Sendable {
 
     /// Loads the configured runbooks.
     ///
-    /// If any cannot be started automatically, prints all reasons and exits with status 2.
-    func runbooks(of configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
+    /// If any cannot be started automatically, reports all reasons and throws.
+    private func runbooks(of configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
         var loaded: [Daemon.Runbook] = []
         var names: [String] = []
         var isWrong = false
@@ -193,26 +231,26 @@ final class ServiceFiles: Sendable {
                 loaded += served
                 names += served.prefix(1).map(\.plan.runbook)
             } catch let refusal as Refusal {
-                Terminal.printMessage("\(path): \(refusal.text)")
+                self.loader.report("\(path): \(refusal.text)")
                 isWrong = true
-            } catch is ExitCode {
+            } catch is LoadFailure {
                 isWrong = true
             }
         }
         self.found.withLock { $0.runbooks = configuration.runbookPaths + self.runbooks }
         for name in Set(names) where names.count(where: { $0 == name }) > 1 {
-            Terminal.printMessage("two of the watched runbooks are called '\(name)'")
+            self.loader.report("two of the watched runbooks are called '\(name)'")
             isWrong = true
         }
         for text in WatchRules.problems(in: configuration.watch.maintenance, runbooks: names) {
-            Terminal.printMessage(text)
+            self.loader.report(text)
             isWrong = true
         }
         guard !isWrong else {
             if !self.found.withLock({ $0.isWatching }) {
-                Terminal.printMessage("the daemon cannot start until this is fixed")
+                self.loader.report("the daemon cannot start until this is fixed")
             }
-            throw ExitCode.askedWrongly
+            throw LoadFailure.unusable
         }
         self.found.withLock { [plans = loaded.map(\.plan)] found in
             found.isWatching = true
@@ -233,10 +271,15 @@ final class ServiceFiles: Sendable {
     ) throws -> [Daemon.Runbook] {
         let file = RunbookFile.load(path).variant(for: configuration)
         guard let written = file.plan else {
-            Terminal.printMessage(DiagnosticRenderer(files: file.files).render(file.diagnostics))
-            throw file.failure
+            self.report(file.diagnostics, in: file.files)
+            throw LoadFailure.unusable
         }
-        let plan = try PreparedRun.settle(written, by: configuration)
+        let settled = ResolvedPlan(written, by: configuration)
+        let sources = Set(settled.diagnostics.map(\.span.path)).map {
+            SourceFile(path: $0, text: TextFile.text(of: $0))
+        }
+        try self.requireNoErrors(settled.diagnostics, in: sources)
+        let plan = settled.plan
         guard !isManual else {
             var runbook = Daemon.Runbook(plan: plan, parameters: [:], source: file.file.text)
             runbook.isManual = true
@@ -248,11 +291,12 @@ final class ServiceFiles: Sendable {
         let asked = WatchRules.asked(plan, configuration.watch)
         let served = ServedClusters(of: asked, in: file, configuration)
         for omission in served.omissions {
-            Terminal.printMessage("\(path): \(omission)")
+            self.loader.report("\(path): \(omission)")
         }
         let values = plan.parameters.compactMap { parameter in parameter.defaultValue.map { (parameter.name, $0) } }
         return try served.configurations.map { configuration in
-            try PreparedRun.requirePreflight(of: asked, in: file, requestedBy: Engine.daemonName, configuration)
+            let mismatches = RunbookFit.mismatches(of: asked, in: file, requestedBy: Engine.daemonName, configuration)
+            try self.requireNoErrors(mismatches, in: file.files)
             var runbook = Daemon.Runbook(
                 plan: plan,
                 parameters: Dictionary(uniqueKeysWithValues: values),
@@ -271,13 +315,13 @@ final class ServiceFiles: Sendable {
     private func objection(to plan: Plan, at path: String, _ configuration: SelfhealConfiguration) -> String? {
         let tests = TestFiles.beside(path).flatMap { TextFile.exists($0) ? $0 : nil }
         let inventory = configuration.inventory(for: plan)
-        let key = "\(plan.digest) \(tests.map(Self.mark) ?? "") \(inventory.nodes.map(\.name.text))"
+        let key = "\(plan.digest) \(tests.map(TextFile.changeMark) ?? "") \(inventory.nodes.map(\.name.text))"
         if let known = self.found.withLock({ $0.trials[key] }) {
             return known
         }
         let objection = UnattendedStart.objection(to: plan, tests: tests, in: inventory)
         if let objection {
-            Terminal.printMessage(
+            self.loader.report(
                 "\(path): starts need approval despite 'autonomy: automatic', because \(objection)"
             )
         }
