@@ -280,8 +280,8 @@ let package = Package(
                 "Doctor", "ExternalSources", "HTTPService", "Leadership", "Logging", "Monitoring", "NodeDiscovery",
                 "Notifications", "Outbox", "Peers", "PostgresClient", "PostgresStorage", "ProjectFiles", "RootCauses",
                 "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing", "RunVocabulary",
-                "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals",
-                "SocketAPI", "SystemIO", "WebAPI",
+                "RunbookLanguage", "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
+                "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
             ]
         ),
 
@@ -609,10 +609,10 @@ let package = Package(
         tests(
             "SelfhealDaemonTests",
             [
-                "CELExpressions", "ControlAPI", "ControlService", "HTTPService", "Logging", "Monitoring",
-                "Notifications", "Outbox", "Peers", "RunCore", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport",
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
+                "CELExpressions", "ControlAPI", "ControlService", "Doctor", "HTTPService", "Logging", "Monitoring",
+                "NodeDiscovery", "Notifications", "Outbox", "Peers", "ProjectFiles", "RunCore", "RunPlan", "RunPorts",
+                "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
+                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
             ]
         ),
         tests(

@@ -11,6 +11,7 @@ import RunTestSupport
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
@@ -41,26 +42,24 @@ final class Service: Sendable {
     private let next: Next
 
     private final class Next: ReloadSource {
-        let value = Mutex<(state: Int, load: (@Sendable () throws -> (SelfhealConfiguration, [Daemon.Runbook]))?)>(
-            (0, nil)
-        )
+        let change = Mutex<(@Sendable () throws -> (SelfhealConfiguration, [Daemon.Runbook]))?>(nil)
 
-        var state: String { "\(self.value.withLock { $0.state })" }
-        var access: AccessRules? { nil }
+        var path: String { "selfheal.yaml" }
+        var pendingChange: String? { self.change.withLock { $0 == nil } ? nil : "changed" }
 
-        func load() throws -> LoadedFiles {
-            guard let (configuration, runbooks) = try self.value.withLock({ $0.load })?() else {
+        func load(after previous: LoadedFiles?) throws -> LoadedFiles {
+            guard let (configuration, runbooks) = try self.change.withLock({ $0.take() })?() else {
                 throw EventNotLogged(description: "nothing was changed")
             }
             return LoadedFiles(configuration: configuration, runbooks: runbooks)
         }
 
-        func adopt(_ configuration: SelfhealConfiguration) {}
+        func adopt(_ files: LoadedFiles) {}
     }
 
     /// Makes the daemon reload from this closure instead of its files.
     func change(_ load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Daemon.Runbook])) {
-        self.next.value.withLock { $0 = ($0.state + 1, load) }
+        self.next.change.withLock { $0 = load }
     }
 
     private final class Journal: Sendable {
@@ -161,35 +160,37 @@ final class Service: Sendable {
         watch: String = "",
         triggers: String? = nil,
         people: Bool = false,
-        body: String? = nil
+        body: String? = nil,
+        faults: StoreFaults? = nil
     ) async throws {
-        let engine = try Engine.open(try Self.configuration(directory, watch: watch, people: people))
+        let configuration = try Self.configuration(directory, watch: watch, people: people)
+        let store = try faults.map {
+            try SQLiteStore.open(directory: configuration.storeDirectory, mode: .engine, faults: $0)
+        }
+        let engine = try Engine.open(configuration, store: store)
         let control = try ControlService(engine)
         let journal = Journal()
         let next = Next()
         let names = Mutex(0)
         let life = UUID().uuidString.prefix(6).lowercased()
         let runbooks = [try Self.runbook(directory, triggers: triggers, body: body)]
-        let daemon = Daemon(
-            control: control,
-            runbooks: runbooks,
-            dependencies: Daemon.Dependencies(
-                logger: Logger(clock: engine.clock) { entry in journal.lines.withLock { $0.append(entry) } },
-                observer: { _ in Silent() },
-                nextRun: {
-                    let number = names.withLock { count in
-                        count += 1
-                        return count
-                    }
-                    return RunID("\(life)-\(number)")
-                },
-                reloader: Reloader(
-                    next,
-                    files: LoadedFiles(configuration: engine.configuration, runbooks: runbooks),
-                    state: "0"
-                )
+        var dependencies = Daemon.Dependencies(
+            logger: Logger(clock: engine.clock) { entry in journal.lines.withLock { $0.append(entry) } },
+            observer: { _ in Silent() },
+            nextRun: {
+                let number = names.withLock { count in
+                    count += 1
+                    return count
+                }
+                return RunID("\(life)-\(number)")
+            },
+            reloader: Reloader(
+                next,
+                files: LoadedFiles(configuration: engine.configuration, runbooks: runbooks)
             )
         )
+        dependencies.writeTimeLimit = faults == nil ? .minutes(10) : .seconds(1)
+        let daemon = Daemon(control: control, runbooks: runbooks, dependencies: dependencies)
         self.control = control
         self.engine = engine
         self.journal = journal

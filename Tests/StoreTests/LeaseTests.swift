@@ -6,6 +6,8 @@ import PostgresStorage
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
+import Synchronization
+import TestSupport
 import Testing
 
 @testable import Leadership
@@ -69,6 +71,21 @@ import Testing
         #expect(await ends.first { _ in true } == .revoked)
         await lease.release()
         #expect(try await site.table.read().isHeld)
+    }
+
+    @Test func `a holder sends nothing once it has begun to free the lease`() async throws {
+        let site = try await Site()
+        let ends = Mutex<[Lease.End]>([])
+        let lease = try await site.election("a").claim { end in ends.withLock { $0.append(end) } }
+        lease.enforce()
+        #expect(ends.withLock { $0 }.isEmpty)
+        try await site.table.requestStepDown(of: "a")
+        try await waitUntil("the lease is free") { try await !site.table.read().isHeld }
+        lease.enforce()
+        #expect(ends.withLock { $0.first } == .steppedDown)
+        await lease.release()
+        lease.enforce()
+        #expect(ends.withLock { $0 }.contains(.released))
     }
 
     @Test(arguments: [true, false])

@@ -51,7 +51,7 @@ import Testing
         #expect(try await stream.end().status == 0)
     }
 
-    @Test(arguments: ["runbook", "key", "approvers", "restart"])
+    @Test(arguments: ["key", "approvers", "restart"])
     func `a refused configuration removes access and grants none`(fault: String) async throws {
         let site = try Site()
         let daemon = try await site.serve()
@@ -63,7 +63,6 @@ import Testing
             .replacing("  - { name: max, roles: [sre] }\n", with: "").replacing("[viewer]", with: "[viewer, starter]")
             .replacing("start:*", with: "start:greet")
         switch fault {
-        case "runbook": text = text.replacing("clean.yaml", with: "missing.yaml")
         case "key": text += "montoring: {}\n"
         case "approvers": text = text.replacing("watch: {", with: "watch: { ask: { from: [person:max] },")
         default: text += "store: { folder: elsewhere }\n"

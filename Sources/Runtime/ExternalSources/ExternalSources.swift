@@ -30,6 +30,13 @@ package enum ExternalSources {
         return [current?.vault?.status, current?.consul?.status].compactMap { $0 }
     }
 
+    /// Reads the values in the configuration again, and changes ``generation`` if one of them has changed.
+    package static func refresh() {
+        let current = self.state.withLock { $0.current }
+        current?.vault?.refreshExpanded()
+        current?.consul?.refreshExpanded()
+    }
+
     static func noteChange() {
         self.changes.wrappingAdd(1, ordering: .sequentiallyConsistent)
     }

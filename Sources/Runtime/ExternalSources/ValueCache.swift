@@ -109,6 +109,15 @@ final class ValueCache: Sendable {
         done.wait()
     }
 
+    /// Reads the values in the configuration again soon, without waiting for their refresh interval.
+    func refreshExpanded() {
+        self.state.withLock { state in
+            for (resource, entry) in state.entries where entry.isExpanded {
+                state.entries[resource]?.due = Instant(milliseconds: 0)
+            }
+        }
+    }
+
     func pin(_ items: Set<Item>) {
         self.state.withLock { $0.pinned = items }
         for item in items {

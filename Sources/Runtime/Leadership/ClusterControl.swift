@@ -84,6 +84,7 @@ extension InstanceView {
                 "id": .string(instance.id), "url": instance.url.map { .string($0) } ?? .null,
                 "version": .string(instance.version), "weight": .int(Int64(instance.weight)),
                 "standby": .bool(instance.isStandby), "alive": .bool(instance.isAlive),
+                "differences": .array(self.differences(of: instance).map { .string($0) }),
             ]
         }
         return [

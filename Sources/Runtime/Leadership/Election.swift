@@ -28,14 +28,18 @@ package final class Election: Sendable {
     let duration: Duration
     private let configuration: SelfhealConfiguration
     private let isDaemon: Bool
+    /// Returns the digests of the files that this instance has in effect.
+    private let digests: @Sendable () -> FileDigests?
     private let latest: Mutex<InstanceView>
 
     package init(
         _ configuration: SelfhealConfiguration,
         as identity: InstanceIdentity,
         in database: PostgresDatabase,
-        isDaemon: Bool
+        isDaemon: Bool,
+        digests: @escaping @Sendable () -> FileDigests? = { nil }
     ) {
+        self.digests = digests
         (self.configuration, self.identity, self.isDaemon) = (configuration, identity, isDaemon)
         self.duration = configuration.highAvailability.lease.duration
         self.table = LeaseTable(database, timeout: self.duration / 2)
@@ -68,10 +72,12 @@ package final class Election: Sendable {
 
     /// Follows the leader until this instance has the lease.
     ///
-    /// `prepare` runs until it has succeeded once. An unreachable store is retried without limit.
+    /// `prepare` runs until it has succeeded once. An unreachable store is retried without limit. So is a refused
+    /// login if the daemon has used the store, in this process or, with `hasRestarted`, in the previous one.
     ///
     /// - Throws: ``StoreError`` for a problem that only an operator can fix, or `CancellationError`.
     package func campaign(
+        hasRestarted: Bool,
         prepare: () async throws(StoreError) -> Void,
         observe: (Round) -> Void,
         onEnd: @escaping @Sendable (Lease.End) -> Void
@@ -90,7 +96,7 @@ package final class Election: Sendable {
                     try await self.table.prepare()
                     isPrepared = true
                 }
-                let state = try await self.table.report(self.identity, duration: self.duration)
+                let state = try await self.table.report(self.identity, digests: self.digests(), duration: self.duration)
                 try self.requireUniqueID(in: state, after: hasReported)
                 (hasReported, lastRead) = (true, .now)
                 let age = timer.age(of: state.revision, at: .now)
@@ -109,7 +115,7 @@ package final class Election: Sendable {
                     observe(.awaitingConfirmation)
                 }
             } catch {
-                guard error.mayPass else {
+                guard error.mayPass || error.isRefusedLogin && (hasRestarted || hasReported) else {
                     throw error
                 }
                 self.latest.withLock { view in
@@ -148,9 +154,12 @@ package final class Election: Sendable {
                 throw StoreError(.unreachable, error.message)
             }
         }
-        guard let grant = try await self.table.acquire(after: state, as: self.identity, duration: self.duration) else {
+        guard var grant = try await self.table.acquire(after: state, as: self.identity, duration: self.duration) else {
             await self.etcd?.release()
             return nil
+        }
+        if state.isHeld, !state.isSteppingDown, state.holder != own.id, state.place != self.identity.place {
+            grant.failedLeader = state.instances.first { $0.id == state.holder }?.id
         }
         var view = state.view(of: own.id, isExpired: true)
         (view.leader, view.term) = (own, grant.term)
@@ -166,7 +175,12 @@ package final class Election: Sendable {
         } catch {
             throw StoreError(.unreachable, error.message)
         }
-        return try await self.table.renew(as: self.identity, duration: self.duration, isDaemon: self.isDaemon)
+        return try await self.table.renew(
+            as: self.identity,
+            digests: self.digests(),
+            duration: self.duration,
+            isDaemon: self.isDaemon
+        )
     }
 }
 
@@ -188,8 +202,16 @@ extension StoreError {
     package var mayPass: Bool {
         switch self.code {
         case .unreachable, .writeFailed(.unreachable), .writeFailed(.fenced): true
-        case .rejected(let sqlState): !["28", "3D", "42"].contains(String(sqlState.prefix(2)))
+        case .rejected: !self.isRefusedLogin
         default: false
         }
+    }
+
+    /// Whether the database refuses the password, the role, its own name or a privilege.
+    package var isRefusedLogin: Bool {
+        guard case .rejected(let sqlState) = self.code else {
+            return false
+        }
+        return ["28", "3D", "42"].contains(String(sqlState.prefix(2)))
     }
 }

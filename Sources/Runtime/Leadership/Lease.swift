@@ -17,6 +17,8 @@ package final class Lease: Sendable {
         /// Another process has it, or the database was promoted.
         case revoked
         case steppedDown
+        /// The holder has given it up.
+        case released
 
         package var description: String {
             switch self {
@@ -24,6 +26,7 @@ package final class Lease: Sendable {
             case .expired(nil): "the lease was not renewed in time"
             case .revoked: "another instance has the lease, or the database was promoted"
             case .steppedDown: "an operator asked this instance to step down"
+            case .released: "the lease was released"
             }
         }
     }
@@ -31,7 +34,8 @@ package final class Lease: Sendable {
     private struct State {
         var validUntil: ContinuousClock.Instant
         var view: InstanceView
-        var isReleased = false
+        /// Set before another instance can get the lease; from then on nothing is sent.
+        var ending: End?
         var tasks: [Task<Void, Never>] = []
     }
 
@@ -61,14 +65,28 @@ package final class Lease: Sendable {
         self.state.withLock { $0.view }
     }
 
-    /// Ends the lease if its time is over; call it immediately before anything is sent.
+    /// Ends the lease if its time is over or it is being given up; call it immediately before anything is sent.
     ///
     /// After a pause of the process, a timer may fire later than the next command is sent.
     package func enforce() {
         let state = self.state.withLock { $0 }
-        if ContinuousClock.now >= state.validUntil, !state.isReleased, Fencing.isEnabled {
+        guard Fencing.isEnabled else {
+            return
+        }
+        if let ending = state.ending {
+            self.onEnd(ending)
+        } else if ContinuousClock.now >= state.validUntil {
             self.onEnd(.expired(state.view.storeProblem))
         }
+    }
+
+    /// Does what ``enforce()`` does, but first lets a handover that has begun free the lease.
+    package func enforceAfterHandover() async {
+        if self.state.withLock({ $0.ending != nil }) {
+            // The process normally ends during this wait.
+            try? await Task.sleep(for: self.election.duration)
+        }
+        self.enforce()
     }
 
     /// Records that the work which ``grant`` asks for is durable.
@@ -76,10 +94,10 @@ package final class Lease: Sendable {
         try await self.election.table.finishRecovery(as: self.election.identity)
     }
 
-    /// Lets another instance take over at once; if the store is unreachable, the lease expires instead.
+    /// Stops all sending, and then lets another instance take over at once; if the store is unreachable, the lease expires instead.
     package func release() async {
         let tasks = self.state.withLock { state in
-            state.isReleased = true
+            state.ending = .released
             defer { state.tasks = [] }
             return state.tasks
         }
@@ -89,13 +107,17 @@ package final class Lease: Sendable {
         await self.vacate()
     }
 
+    private func stopActing(_ reason: End) {
+        self.state.withLock { $0.ending = $0.ending ?? reason }
+    }
+
     private func vacate() async {
         await self.election.etcd?.release()
         try? await self.election.table.release(as: self.election.identity)
     }
 
     private func end(_ reason: End) {
-        if !self.state.withLock({ $0.isReleased }) {
+        if self.state.withLock({ $0.ending != .released }) {
             self.onEnd(reason)
         }
     }
@@ -114,10 +136,12 @@ package final class Lease: Sendable {
             let start = ContinuousClock.now
             do {
                 guard let found = try await election.renew() else {
+                    self.stopActing(.revoked)
                     await election.etcd?.release()
                     return self.end(.revoked)
                 }
                 guard !found.isSteppingDown else {
+                    self.stopActing(.steppedDown)
                     await self.vacate()
                     return self.end(.steppedDown)
                 }

@@ -28,6 +28,7 @@ package struct LeaseState: Sendable {
     var peerKey: Secret<String>?
     /// The ``InstanceIdentity/place`` of each instance.
     var places: [String: String]
+    var digests: [String: FileDigests]
 
     /// Returns the view of one instance, in which the holder is the leader unless the lease has expired.
     package func view(of own: String, isExpired: Bool) -> InstanceView {
@@ -35,13 +36,15 @@ package struct LeaseState: Sendable {
             self.instances.first { $0.id == id }
                 ?? Instance(id: id, url: nil, version: "", weight: 0, isStandby: false, isAlive: true)
         }
-        return InstanceView(
+        var view = InstanceView(
             own: own,
             leader: self.isHeld && !isExpired ? leader : nil,
             term: self.term,
             instances: self.instances,
             peerKey: self.peerKey
         )
+        view.digests = self.digests
+        return view
     }
 }
 
@@ -52,6 +55,8 @@ package struct LeaseGrant: Sendable {
     package let mayHaveLostCommits: Bool
     /// Whether a standby has taken over from the primary site.
     package let isTakeover: Bool
+    /// The instance whose lease ran out, if it was another one and was not asked to step down.
+    package var failedLeader: String?
 }
 
 /// The statements on the tables `selfheal_lease` and `selfheal_instances`.
@@ -63,6 +68,8 @@ package struct LeaseTable: Sendable {
         current_setting('synchronous_standby_names') <> ''
             AND current_setting('synchronous_commit') IN ('on', 'remote_apply')
         """
+    /// Digests are kept among the fingerprints of keys, because older instances would refuse a new schema.
+    private static let digestPrefix = "files of "
     private static let reads: [Statement] = [
         (
             """
@@ -72,7 +79,8 @@ package struct LeaseTable: Sendable {
         ),
         (
             """
-            SELECT *, abs(extract(epoch FROM clock_timestamp() - seen_at)) * 1000 < duration_ms AS is_alive
+            SELECT *, abs(extract(epoch FROM clock_timestamp() - seen_at)) * 1000 < duration_ms AS is_alive,
+                (SELECT fingerprint FROM selfheal_key WHERE name = '\(digestPrefix)' || id) AS digests
             FROM selfheal_instances ORDER BY id
             """, []
         ),
@@ -107,16 +115,27 @@ package struct LeaseTable: Sendable {
             [
                 ("UPDATE selfheal_lease SET peer_key = $1 WHERE peer_key IS NULL", [Nonce.fresh() + Nonce.fresh()]),
                 ("DELETE FROM selfheal_instances WHERE seen_at < now() - interval '7 days'", []),
+                (
+                    """
+                    DELETE FROM selfheal_key
+                    WHERE name LIKE $1 || '%' AND name NOT IN (SELECT $1 || id FROM selfheal_instances)
+                    """, [Self.digestPrefix]
+                ),
             ],
             within: self.timeout
         )
     }
 
     /// Reports that an instance is alive, and returns the state with the ``LeaseState/places`` from before the report.
-    func report(_ identity: InstanceIdentity, duration: Duration) async throws(StoreError) -> LeaseState {
-        let statements = Self.reads + [Self.heartbeat(identity, duration)]
+    func report(
+        _ identity: InstanceIdentity,
+        digests: FileDigests?,
+        duration: Duration
+    ) async throws(StoreError) -> LeaseState {
+        let statements = Self.reads + Self.heartbeat(identity, digests, duration)
         var state = try self.state(await self.database.transaction(statements, within: self.timeout))
         state.instances = state.instances.filter { $0.id != identity.instance.id } + [identity.instance]
+        state.digests[identity.instance.id] = digests
         return state
     }
 
@@ -160,6 +179,7 @@ package struct LeaseTable: Sendable {
     /// Renews the lease, and returns `nil` if another process has it or the database was promoted.
     func renew(
         as identity: InstanceIdentity,
+        digests: FileDigests?,
         duration: Duration,
         isDaemon: Bool
     ) async throws(StoreError) -> LeaseState? {
@@ -169,9 +189,9 @@ package struct LeaseTable: Sendable {
             WHERE token = $1 AND timeline = \(PostgresSchema.timeline) RETURNING revision
             """
         let renewal: Statement = (sql, [identity.token])
-        let statements = [renewal] + Self.reads + (isDaemon ? [Self.heartbeat(identity, duration)] : [])
+        let statements = [renewal] + (isDaemon ? Self.heartbeat(identity, digests, duration) : []) + Self.reads
         let results = try await self.database.transaction(statements, within: self.timeout)
-        return results[0].isEmpty ? nil : try self.state(Array(results.dropFirst()))
+        return results[0].isEmpty ? nil : try self.state(results.suffix(Self.reads.count))
     }
 
     /// Records that the holder has done the work that its ``LeaseGrant`` asked for.
@@ -185,7 +205,11 @@ package struct LeaseTable: Sendable {
         try await self.database.query(sql, [identity.token], within: self.timeout)
     }
 
-    private static func heartbeat(_ identity: InstanceIdentity, _ duration: Duration) -> Statement {
+    private static func heartbeat(
+        _ identity: InstanceIdentity,
+        _ digests: FileDigests?,
+        _ duration: Duration
+    ) -> [Statement] {
         let instance = identity.instance
         let sql = """
             INSERT INTO selfheal_instances (id, place, url, version, weight, is_standby, duration_ms, seen_at)
@@ -198,7 +222,11 @@ package struct LeaseTable: Sendable {
             instance.id, identity.place, instance.url, instance.version, "\(instance.weight)", "\(instance.isStandby)",
             duration.milliseconds,
         ]
-        return (sql, values)
+        let publish = """
+            INSERT INTO selfheal_key AS k VALUES ($1, $2)
+            ON CONFLICT (name) DO UPDATE SET fingerprint = $2 WHERE k.fingerprint <> $2
+            """
+        return [(sql, values), (publish, [self.digestPrefix + instance.id, digests?.text ?? ""])]
     }
 
     private func state(_ results: [[PostgresDatabase.Row]]) throws(StoreError) -> LeaseState {
@@ -226,7 +254,8 @@ package struct LeaseTable: Sendable {
             place: lease["place"],
             duration: .milliseconds(lease.integer("duration_ms")),
             peerKey: lease["peer_key"].map { Secret($0) },
-            places: results[1].reduce(into: [:]) { $0[$1["id"] ?? ""] = $1["place"] }
+            places: results[1].reduce(into: [:]) { $0[$1["id"] ?? ""] = $1["place"] },
+            digests: results[1].reduce(into: [:]) { $0[$1["id"] ?? ""] = FileDigests(text: $1["digests"] ?? "") }
         )
     }
 }

@@ -80,6 +80,10 @@ package final class PostgresStore: QueuedStore {
         self.writer?.queue.fault
     }
 
+    package var currentWrite: Int? {
+        self.writer?.queue.currentWrite
+    }
+
     package func perform(_ write: StoreWrite) async throws(StoreError) {
         guard let writer = self.writer else {
             throw .readOnly(self.database.name)

@@ -26,6 +26,8 @@ extension StoreError {
         let failure: WriteFailure =
             switch (error as? StoreError)?.code {
             case .unreachable: .unreachable
+            // Classes 28 and 3D refuse a login, so no connection could be opened.
+            case .rejected(let state) where state.hasPrefix("28") || state.hasPrefix("3D"): .unreachable
             case .rejected(sqlState: PostgresSchema.fencedState): .fenced
             case .rejected(sqlState: PostgresSchema.changedState): .heldElsewhere
             case .rejected(sqlState: "53100"): .diskFull

@@ -45,13 +45,13 @@ package struct RunbookFile {
 
     /// Reads, parses and compiles a runbook.
     ///
-    /// An unreadable file is reported as a diagnostic.
-    package static func load(_ path: String) -> RunbookFile {
-        switch TextFile.read(path) {
+    /// An unreadable file is reported as a diagnostic. `read` replaces the file system, also for called runbooks.
+    package static func load(_ path: String, reading read: TextFile.Reader? = nil) -> RunbookFile {
+        switch read?(path) ?? TextFile.read(path) {
         case .failure(let problem):
             let file = SourceFile(path: path, text: "")
             return RunbookFile(file: file, diagnostics: [.unreadableFile(path, problem.reason)], plan: nil)
-        case .success(let bytes): return self.compile(YAMLDocument.parse(path: path, bytes: bytes))
+        case .success(let bytes): return self.compile(YAMLDocument.parse(path: path, bytes: bytes), reading: read)
         }
     }
 
@@ -153,8 +153,12 @@ package struct RunbookFile {
         return "a configuration\(environment)\(nodes)\(channels), "
     }
 
-    private static func compile(_ document: YAMLDocument, roles: [RoleTraits] = []) -> RunbookFile {
-        let called = CalledFiles()
+    private static func compile(
+        _ document: YAMLDocument,
+        roles: [RoleTraits] = [],
+        reading read: TextFile.Reader? = nil
+    ) -> RunbookFile {
+        let called = CalledFiles(read ?? { TextFile.readStored($0) })
         let loader = RunbookLoader(knowsZone: SystemZones.knows) { called.read($0) }
         let checked = CheckedRunbook(document, loader: loader, roles: roles)
         let selections = (checked.root?["targets"]?.mapping ?? []).map { ($0.key.text, $0.key.span) }
@@ -172,6 +176,11 @@ package struct RunbookFile {
 /// Reads the files of called runbooks and retains them, so that diagnostics can show their lines.
 private final class CalledFiles: Sendable {
     private let state: Mutex<[String: SourceFile]> = Mutex([:])
+    private let reader: TextFile.Reader
+
+    init(_ reader: @escaping TextFile.Reader) {
+        self.reader = reader
+    }
 
     package var files: [SourceFile] {
         self.state.withLock { $0.values.sorted { $0.path < $1.path } }
@@ -181,7 +190,7 @@ private final class CalledFiles: Sendable {
         if let known = self.state.withLock({ $0[path] }) {
             return known
         }
-        guard case .success(let bytes) = TextFile.readStored(path) else {
+        guard case .success(let bytes) = self.reader(path) else {
             return nil
         }
         let file = SourceFile(path: path, text: String(decoding: bytes, as: UTF8.self))

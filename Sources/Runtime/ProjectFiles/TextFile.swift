@@ -13,7 +13,14 @@ package enum TextFile {
         package let reason: String
         /// Whether the file does not exist.
         package var isMissing = false
+
+        package init(reason: String, isMissing: Bool = false) {
+            self.reason = reason
+            self.isMissing = isMissing
+        }
     }
+
+    package typealias Reader = @Sendable (_ path: String) -> Result<[UInt8], Problem>
 
     /// The size limit.
     ///
@@ -79,13 +86,14 @@ package enum TextFile {
         BuiltinPath.name(in: path) == nil ? access(path, F_OK) == 0 : (try? self.read(path).get()) != nil
     }
 
-    /// Returns a text that changes when the file does.
+    /// Returns a text that changes when the file does; that of a pipe never changes.
     package static func changeMark(of path: String) -> String {
         var status = stat()
-        guard stat(path, &status) == 0 else {
+        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             return "-"
         }
-        return "\(status.st_ino) \(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)"
+        return "\(status.st_ino) \(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec) "
+            + "\(status.st_mode) \(status.st_uid) \(status.st_gid)"
     }
 
     private static var lastProblem: Problem {

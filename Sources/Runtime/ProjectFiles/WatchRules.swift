@@ -7,7 +7,7 @@ package import Monitoring
 package import RunPlan
 import RunVocabulary
 import RunbookCompiler
-import RunbookSource
+package import RunbookSource
 package import SelfhealConfiguration
 import SelfhealEngine
 
@@ -121,14 +121,18 @@ package enum WatchRules {
     }
 
     /// Returns a warning for each unknown runbook under `fixed_parameters`, which would leave a parameter open.
-    private static func unknownFixedRunbooks(_ configuration: SelfhealConfiguration) -> [Diagnostic] {
+    ///
+    /// `plans` are those of the configured runbooks, if the caller has them.
+    package static func unknownFixedRunbooks(
+        _ configuration: SelfhealConfiguration,
+        among plans: [Plan]? = nil
+    ) -> [Diagnostic] {
         guard !configuration.fixedParameters.isEmpty else {
             return []
         }
         var known = RunbookLibrary.entries.map(\.name)
-        for plan in (configuration.watchedRunbooks + configuration.manualRunbooks).compactMap({
-            RunbookFile.load($0.value).plan
-        }) {
+        let paths = configuration.watchedRunbooks + configuration.manualRunbooks
+        for plan in plans ?? paths.compactMap({ RunbookFile.load($0.value).plan }) {
             known.append(plan.runbook)
             for case .call(let action) in plan.states.map(\.state.action) {
                 known.append(action.runbook)

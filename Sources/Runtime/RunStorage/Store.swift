@@ -12,6 +12,8 @@ package protocol Store: OutboxStore {
     var term: UInt64 { get }
     /// The reason why the store accepts no more writes, or `nil` if it does.
     var fault: StoreError? { get }
+    /// A number that identifies the write in progress, or `nil` if there is none.
+    var currentWrite: Int? { get }
 
     /// Makes the store's files complete on their own; nothing is written while `completion` runs.
     func checkpoint(then completion: @escaping @Sendable (StoreError?) -> Void)

@@ -19,6 +19,8 @@ package final class WriteQueue: Sendable {
         /// Callers that wait for room in `pending`.
         var waiting: [CheckedContinuation<Void, Never>] = []
         var isDraining = false
+        /// The number of times that the writer has asked for a group.
+        var turns = 0
         /// The alerts in the open transaction whose answers are expected shortly.
         var unanswered: Set<Int64> = []
         /// Whether the open transaction waits for those answers.
@@ -66,6 +68,11 @@ package final class WriteQueue: Sendable {
 
     package var fault: StoreError? {
         self.inbox.withLock { $0.fault }
+    }
+
+    /// A number that changes whenever the writer makes progress; `nil` while it is idle or has failed.
+    package var currentWrite: Int? {
+        self.inbox.withLock { $0.isDraining && $0.fault == nil ? $0.turns : nil }
     }
 
     package var isBusy: Bool {
@@ -142,6 +149,7 @@ package final class WriteQueue: Sendable {
         let group = self.inbox.withLock { inbox in
             let group = inbox.take(beside: [])
             inbox.isDraining = !group.isEmpty
+            inbox.turns &+= 1
             return group
         }
         self.admit(group.count)

@@ -154,6 +154,10 @@ extension SQLiteStore {
         self.committer?.queue.fault
     }
 
+    package var currentWrite: Int? {
+        self.committer?.queue.currentWrite
+    }
+
     func writer() throws(StoreError) -> GroupCommitter {
         guard let committer = self.committer else {
             throw .readOnly(self.path)

@@ -74,6 +74,11 @@ extension Engine {
         }
     }
 
+    /// A number that identifies the write in progress, or `nil` if there is none.
+    package var currentStoreWrite: Int? {
+        self.store.currentWrite
+    }
+
     /// The reason that the store accepts no more writes, or `nil`.
     package var storeFailure: String? {
         self.store.fault?.message

@@ -130,12 +130,9 @@ package final class Engine: Sendable {
     ///
     /// - Throws: ``EngineError`` if a channel is invalid or the store has changed. Nothing is changed in that case.
     package func reconfigure(_ configuration: SelfhealConfiguration) throws(EngineError) {
-        guard configuration.hasStore(of: self.configuration) else {
-            throw EngineError("changing 'store:' or 'high_availability:' needs a restart")
-        }
+        try Self.checkChange(from: self.configuration, to: configuration)
         let channels = try configuration.outboxChannels(over: self.transfer).checking(self.lease)
         do {
-            try DescriptorLimit.raise(forNodes: configuration.spanningInventory.nodes.count)
             self.auditTrail.policy = try AuditTrail.Policy(configuration)
         } catch {
             throw EngineError("\(error)")

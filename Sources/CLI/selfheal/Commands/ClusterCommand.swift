@@ -35,7 +35,7 @@ struct ClusterCommand: ParsableCommand {
 struct ClusterStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "List the instances and their leader.",
+        abstract: "List the instances, their leader, and differences between their files.",
         discussion: "The exit status is 1 if there is no leader."
     )
 
@@ -98,6 +98,8 @@ extension InstanceView {
                 [instance.id, state, instance.version, "\(instance.weight)", instance.url ?? "-"].map(\.printable)
             )
         }
-        return self.instances.isEmpty ? self.headline : "\(self.headline)\n\n\(table.text)"
+        let differences = self.differenceTexts.map { "warning: \($0.printable)" }.joined(separator: "\n")
+        return [self.headline, self.instances.isEmpty ? "" : table.text, differences].filter { !$0.isEmpty }
+            .joined(separator: "\n\n")
     }
 }

@@ -26,7 +26,7 @@ import SelfhealEngine
 struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "doctor",
-        abstract: "Check the libraries, hosts, store and channels, and suggest fixes.",
+        abstract: "Check the libraries, hosts, store, channels and daemon, and suggest fixes.",
         discussion: """
             It also checks the cluster id in ZooKeeper and the needs of watched runbooks. It changes nothing. \
             Without a configuration it checks only the libraries.
@@ -70,6 +70,7 @@ struct DoctorCommand: AsyncParsableCommand {
         let sources = await ExternalSources.check(all)
         let clusters = self.cluster.name == nil ? all.perCluster : [configuration]
         async let libraries = Self.libraries()
+        async let daemon = DaemonCheck.findings(in: all)
         let store = await StoreAccess.inspect(configuration)
         let freeze = await StoreState(configuration: configuration).freeze()
         async let pendingIDs = self.clusterIDs(in: clusters)
@@ -94,7 +95,7 @@ struct DoctorCommand: AsyncParsableCommand {
             let remedy = "check the server, and the login under '\(source.name):'"
             examination.prerequisites += source.problems.map { Finding(source.name, .wrong, $0, remedy: remedy) }
         }
-        examination.prerequisites += ListenerTLS.findings(in: all)
+        examination.prerequisites += await ListenerTLS.findings(in: all) + daemon
         let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
         let limit = min(self.timeout.length, .seconds(15))
         for cluster in clusters {

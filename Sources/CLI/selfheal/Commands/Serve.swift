@@ -47,10 +47,11 @@ struct Serve: AsyncParsableCommand {
     var logFile: String?
 
     func run() async throws {
+        let inherited = Reexecution.takeState()
         let output = DaemonLog(format: self.format, file: self.logFile)
         let log = output.buffer
         let files = ServiceFiles(loader: self.configuration.loader, runbooks: self.files, log: output)
-        let reloader = try await Self.load(files)
+        let reloader = try await Self.load(files, restoring: inherited.flatMap { FileSnapshot(bytes: $0) })
         let first = reloader.current.configuration
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())
         let signals = DaemonSignals(manager: manager, log: log) { files.requestReload() }
@@ -58,6 +59,18 @@ struct Serve: AsyncParsableCommand {
         let discovering = Task { await files.keepDiscovering() }
         defer { discovering.cancel() }
         let followerLogger = Logger(clock: SystemWallClock()) { log.add($0) }
+        let restart: @Sendable (String) -> Void = { reason in
+            Reexecution.restart(passing: reloader.current.snapshot.bytes) {
+                followerLogger.log(
+                    .warning,
+                    event: "leadership_lost",
+                    "\(reason); restarting as a follower",
+                    fields: []
+                )
+                log.flush(within: .milliseconds(100))
+                DaemonSignals.prepareForExec()
+            }
+        }
         let control: ControlService
         do {
             control =
@@ -65,11 +78,12 @@ struct Serve: AsyncParsableCommand {
                 ? try ControlService(Engine.open(first))
                 : try await Candidate(
                     reloader: reloader,
+                    hasRestarted: inherited != nil,
                     version: Selfheal.version,
                     logger: followerLogger,
                     manager: manager
                 )
-                .becomeLeader { Self.restartAsFollower(because: $0, logger: followerLogger, log: log) }
+                .becomeLeader(restart: restart)
         } catch {
             log.flush(within: .seconds(1))
             Terminal.printMessage(EngineError(describing: error).message)
@@ -96,7 +110,7 @@ struct Serve: AsyncParsableCommand {
                 discovery: files.discoveryStatus,
                 giveUp: { reason in
                     if engine.hasLostSharedStore {
-                        Self.restartAsFollower(because: reason, logger: followerLogger, log: log)
+                        restart(reason)
                     }
                     Terminal.printMessage(
                         "\(reason); the daemon is exiting, and the next 'selfheal serve' resumes its runs"
@@ -112,37 +126,32 @@ struct Serve: AsyncParsableCommand {
         self.logMonitoredRunbooks(configuration, runbooks)
         do {
             try await daemon.run()
-        } catch let error as StoreError where error.mayPass && engine.instances != nil {
-            Self.restartAsFollower(because: error.message, logger: followerLogger, log: log)
+        } catch let error as StoreError where (error.mayPass || error.isRefusedLogin) && engine.instances != nil {
+            restart(error.message)
         } catch {
             Terminal.printMessage(EngineError(describing: error).message)
+            if inherited != nil {
+                await daemon.pageExit(because: EngineError(describing: error).message)
+            }
             log.flush(within: .seconds(1))
             await control.close()
             throw ExitCode.weFailed
         }
     }
 
-    /// Loads the files for the first time, or exits after their errors have been printed.
-    private static func load(_ files: ServiceFiles) async throws -> Reloader {
-        let state = await files.firstState()
+    /// Loads the files that were in effect before a restart, or else those on disk; exits if these have errors.
+    private static func load(_ files: ServiceFiles, restoring snapshot: FileSnapshot?) async throws -> Reloader {
+        if let restored = snapshot.flatMap(files.restore) {
+            return Reloader(files, files: restored)
+        }
         do {
-            let loaded = try files.load()
-            files.adopt(loaded.configuration)
-            return Reloader(files, files: loaded, state: state)
+            return Reloader(files, files: try await files.loadFirst())
         } catch let failure as LoadFailure {
-            switch failure {
+            switch failure.kind {
             case .invalid: throw ExitCode.negativeResult
             case .unusable: throw ExitCode.askedWrongly
             case .system: throw ExitCode.weFailed
             }
-        }
-    }
-
-    private static func restartAsFollower(because reason: String, logger: Logger, log: LogBuffer) -> Never {
-        Reexecution.restart {
-            logger.log(.warning, event: "leadership_lost", "\(reason); restarting as a follower", fields: [])
-            log.flush(within: .milliseconds(100))
-            DaemonSignals.prepareForExec()
         }
     }
 

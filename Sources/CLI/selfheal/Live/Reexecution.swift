@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import ProjectFiles
+import SelfhealDaemon
 import Synchronization
 
 /// Replaces this process with a new copy of itself, with the same process id, arguments and environment.
@@ -16,8 +18,24 @@ enum Reexecution {
         self.isPrevented.store(true, ordering: .sequentiallyConsistent)
     }
 
-    /// Calls `farewell` and starts again; if that fails, the process exits with status 3.
-    static func restart(farewell: () -> Void) -> Never {
+    /// Names the descriptor of the state that the previous copy has passed on.
+    private static let stateVariable = "SELFHEAL_RESTART_STATE"
+
+    /// Returns the state that the previous copy has passed on, or `nil` if this is the first; call it once, at startup.
+    static func takeState() -> [UInt8]? {
+        guard let descriptor = Environment[self.stateVariable].flatMap({ Int32($0) }), descriptor > STDERR_FILENO else {
+            return nil
+        }
+        unsetenv(self.stateVariable)
+        guard case .success(let bytes) = TextFile.readStored(MemoryFile(descriptor: descriptor).path) else {
+            return nil
+        }
+        close(descriptor)
+        return bytes
+    }
+
+    /// Calls `farewell` and starts again with `state`; if that fails, the process exits with status 3.
+    static func restart(passing state: [UInt8], farewell: () -> Void) -> Never {
         self.gate.withLock { _ in
             farewell()
             if self.isPrevented.load(ordering: .sequentiallyConsistent) {
@@ -31,11 +49,18 @@ enum Reexecution {
             sigemptyset(&none)
             pthread_sigmask(SIG_SETMASK, &none, nil)
             let arguments = CommandLine.arguments.map { strdup($0) } + [nil]
+            var environment = Array(
+                UnsafeBufferPointer(start: environ, count: (0...).prefix { environ[$0] != nil }.count)
+            )
+            if let file = MemoryFile(state), fcntl(file.descriptor, F_SETFD, 0) == 0 {
+                environment.append(strdup("\(self.stateVariable)=\(file.descriptor)"))
+            }
+            environment.append(nil)
             if let path = realpath("/proc/self/exe", nil) {
-                execv(path, arguments)
+                execve(path, arguments, environment)
             }
             // The file was replaced by an upgrade, so keep running this version.
-            execv("/proc/self/exe", arguments)
+            execve("/proc/self/exe", arguments, environment)
         }
         Terminal.printMessage("the daemon cannot restart itself: \(String(cString: strerror(errno)))")
         _exit(3)

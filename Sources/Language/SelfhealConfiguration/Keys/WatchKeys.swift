@@ -16,6 +16,17 @@ extension KeyTable {
             .oneOrList(.path),
             "Further runbooks that operators may start through the daemon. Their triggers are ignored."
         ),
+        Key(
+            "heartbeat_url",
+            .text,
+            "A secret URL that the daemon requests while it is healthy, so that an outside service notices its death."
+        ),
+        Key(
+            "heartbeat_url_interval",
+            .duration(atLeast: .seconds(1)),
+            default: "1m",
+            "The time between two requests of 'heartbeat_url'."
+        ),
         Key("load", .table(.load), "A limit on the cluster's load, above which triggers wait."),
         Key(
             "maintenance",

@@ -73,6 +73,11 @@ struct ConfigurationReader {
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
         reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
         reader.section("watch") { section, _ in
+            if root["watch"]?["heartbeat_url"] != nil {
+                site.heartbeatURL = self.webAddress(&section, "heartbeat_url", isSecret: true)
+            }
+            site.heartbeatURLInterval =
+                self.span("heartbeat_url_interval", &section)?.value ?? site.heartbeatURLInterval
             site.manualRunbooks = self.runbookPaths("manual", &section)
             site.watchedRunbooks = self.watch(&section, reachable, &site.watch, &load)
         }

@@ -12,6 +12,7 @@ enum SecretNames {
         "password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "credentials", "authorization",
         "apikey", "accesskey", "secretkey", "privatekey", "routingkey", "signingkey", "integrationkey", "licensekey",
         "authkey", "jaas", "jaasconfig", "jwt", "cookie", "bearer", "webhook", "webhookurl", "authheader",
+        "heartbeaturl",
     ]
     /// Last words that mean a secret only in a query, in a header, or for a value from the environment.
     private static let likelyWords: Set<String> = ["key", "auth", "sig", "signature", "hook", "login", "session"]

@@ -62,7 +62,7 @@ struct SecretSpans {
             return true
         }
         guard path.first == "notifications" else {
-            return isSuspect
+            return isSuspect || path.last == "heartbeat_url"
         }
         // A channel named "pagerduty" has these keys.
         if !path.contains("body"), !path.contains("headers"), ["kind", "min_severity", "ca_file"].contains(path.last) {

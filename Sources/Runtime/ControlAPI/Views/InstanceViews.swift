@@ -36,6 +36,8 @@ package struct InstanceView: Hashable, Sendable {
     package var peerKey: Secret<String>?
     /// The reason why the store cannot be read; the other properties then have their last known values.
     package var storeProblem: String?
+    /// The files of each instance by its id; an older version reports none.
+    package var digests: [String: FileDigests] = [:]
 
     package init(
         own: String,

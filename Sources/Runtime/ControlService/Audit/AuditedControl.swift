@@ -127,7 +127,7 @@ extension DaemonRequest: AuditedRequest {
         case .freeze: "freeze"
         case .unfreeze, .unfreezeCluster: "unfreeze"
         case .why: "why"
-        case .debug(.status), .debug(.metrics): "debug"
+        case .debug(.status), .debug(.health), .debug(.metrics): "debug"
         case .debug(.change), .debug(.reset): "debug change"
         }
     }

@@ -18,7 +18,7 @@ extension ControlService {
 
     func debug(_ request: DebugRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
         switch request {
-        case .status, .metrics: try principal.require(.read, on: Permission.everything)
+        case .status, .health, .metrics: try principal.require(.read, on: Permission.everything)
         case .change, .reset:
             try principal.requireOperator()
             try principal.require(.freeze, on: Permission.everything)

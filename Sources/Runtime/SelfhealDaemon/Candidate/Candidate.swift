@@ -18,6 +18,8 @@ import SelfhealEngine
 /// A process leads at most once. When its lease ends, it starts again as a new candidate, which is as safe as a crash.
 package struct Candidate: Sendable {
     private let reloader: Reloader
+    private let hasRestarted: Bool
+    private let pages: DirectPages
     private let logger: Logger
     private let manager: SystemdNotifier
     private let database: PostgresDatabase
@@ -25,18 +27,26 @@ package struct Candidate: Sendable {
     private let election: Election
 
     /// Locks the local directory; it does not connect to the store yet.
+    ///
+    /// With `hasRestarted`, the files in effect are those of the previous process, and those on disk are tried first.
     package init(
         reloader: Reloader,
+        hasRestarted: Bool,
         version: String,
         logger: Logger,
         manager: SystemdNotifier
     ) throws {
         (self.reloader, self.logger, self.manager) = (reloader, logger, manager)
+        self.hasRestarted = hasRestarted
+        if hasRestarted, reloader.reload() != nil {
+            Self.logRejections(of: reloader.current, to: logger)
+        }
         let first = reloader.current.configuration
         self.database = try StoreAccess.database(of: first)
         self.lock = try StoreAccess.lockDirectory(first)
         let identity = try InstanceIdentity(daemonOf: first, version: version)
-        self.election = Election(first, as: identity, in: self.database, isDaemon: true)
+        self.election = Election(first, as: identity, in: self.database, isDaemon: true) { reloader.digests }
+        self.pages = DirectPages(of: identity.instance.id, logger: logger) { reloader.current.configuration }
     }
 
     private var configuration: @Sendable () -> SelfhealConfiguration {
@@ -47,7 +57,18 @@ package struct Candidate: Sendable {
     ///
     /// `restart` is called with the reason when the instance must stop leading, and must not return.
     package func becomeLeader(restart: @escaping @Sendable (_ reason: String) -> Void) async throws -> ControlService {
-        let lease = try await self.follow { restart($0.description) }
+        do {
+            return try await self.lead(under: self.follow { restart($0.description) }, restart: restart)
+        } catch {
+            // An operator sees a first start fail, but not a later exit.
+            if self.hasRestarted || self.election.view.leader != nil {
+                await self.pages.pageExit(because: EngineError(describing: error).message)
+            }
+            throw error
+        }
+    }
+
+    private func lead(under lease: Lease, restart: (_ reason: String) -> Void) async throws -> ControlService {
         let (own, term) = (lease.view.own, lease.grant.term)
         let fields = [JSONMember("instance", .string(own)), JSONMember("term", .int(Int64(clamping: term)))]
         self.logger.log(.warning, event: "leader_elected", "\(own) is the leader, with term \(term)", fields: fields)
@@ -59,7 +80,7 @@ package struct Candidate: Sendable {
                 self.logger.log(.error, event: notice.event, notice.message, fields: fields)
             }
             return control
-        } catch let error as StoreError where error.mayPass {
+        } catch let error as StoreError where error.mayPass || error.isRefusedLogin {
             restart(error.message)
             throw error
         } catch {
@@ -107,25 +128,31 @@ package struct Candidate: Sendable {
 
     /// Keeps the files current, so that this instance probes and later leads with them.
     private func reloadIfChanged() {
-        let outcome = self.reloader.check { configuration in
-            guard configuration.hasStore(of: self.configuration()) else {
-                throw EngineError("changing 'store:' or 'high_availability:' needs a restart")
-            }
+        guard let outcome = self.reloader.check() else {
+            return
         }
-        switch outcome {
-        case .applied:
+        Self.logRejections(of: self.reloader.current, to: self.logger)
+        if case .applied = outcome {
             let text = "the configuration and the runbooks were reloaded"
             self.logger.log(.info, event: "configuration", text, fields: [])
-        case .refused:
-            let text = "the changed files have errors or need a restart; the previous ones stay in effect"
-            self.logger.log(.error, event: "configuration_kept", text, fields: [])
-        case nil: break
+        }
+    }
+
+    private static func logRejections(of files: LoadedFiles, to logger: Logger) {
+        if let notice = files.refusalNotice ?? files.rejectionNotice {
+            logger.log(.error, event: "configuration_kept", notice, fields: [])
         }
     }
 
     private func campaign(onEnd: @escaping @Sendable (Lease.End) -> Void) async throws -> Lease {
-        var reporter = ElectionReporter(of: self.election.view.own, self.configuration, logger: self.logger)
+        var reporter = ElectionReporter(
+            of: self.election.view.own,
+            self.configuration,
+            pages: self.pages,
+            logger: self.logger
+        )
         let lease = try await self.election.campaign(
+            hasRestarted: self.hasRestarted,
             prepare: { () throws(StoreError) in try await StoreAccess.requireSharedAuditKeys(self.configuration()) },
             observe: { reporter.report($0) },
             onEnd: onEnd

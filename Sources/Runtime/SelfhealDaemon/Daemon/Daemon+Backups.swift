@@ -3,7 +3,6 @@
 
 import Backups
 import Logging
-import Monitoring
 import RunVocabulary
 import SelfhealEngine
 import Synchronization
@@ -12,7 +11,6 @@ import Synchronization
 extension Daemon {
     /// The time between checks of the schedule, which a reload may change.
     private static let backupPause = Duration.seconds(5)
-    private static let backupProblem = "backup"
 
     func createScheduledBackups() async {
         guard let inputs = self.dependencies.backups else {
@@ -25,6 +23,9 @@ extension Daemon {
                 self.metrics.backups.state.withLock { [state = schedule.state] in $0 = state }
                 for event in events {
                     await self.report(backup: event)
+                }
+                if schedule.state?.isFailing != true {
+                    await self.clear(DaemonProblem.backup, "No scheduled backup is failing.")
                 }
             } catch  where !Task.isCancelled {
                 self.log(.error, "store", "cannot store the backup schedule: \(EngineError(describing: error))")
@@ -48,11 +49,10 @@ extension Daemon {
                 let text =
                     "The scheduled backup failed: \(reason). It is tried \(BackupSchedule.attempts - 1) more times, "
                     + "every \(BackupSchedule.retryPause). To try it now: selfheal backup create"
-                await self.notify(
-                    MonitorNotice(severity: .warning, runbook: nil, message: text, incident: Self.backupProblem)
-                )
+                self.log(.warning, "notice", text)
+                await self.raise(DaemonProblem.backup, .warning, text)
             }
-        case .recovered: await self.resolve(Self.backupProblem, "The scheduled backup has succeeded.")
+        case .recovered: await self.clear(DaemonProblem.backup, "The scheduled backup has succeeded.")
         }
     }
 }

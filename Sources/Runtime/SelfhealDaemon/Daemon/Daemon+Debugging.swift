@@ -34,6 +34,12 @@ extension Daemon {
         self.control.attachDebugResponder { request, caller in
             switch request {
             case .status: break
+            case .health:
+                let files = self.dependencies.reloader?.current
+                return [
+                    self.healthProblem, self.health.now.listenerProblem, files?.refusalNotice, files?.rejectionNotice,
+                ]
+                .compactMap { $0?.printable }.joined(separator: "\n")
             case .metrics: return Self.fitting(await routes.metricsPage().body)
             case .change(let level, let isProfiling, let duration):
                 try self.change(level, isProfiling, duration, by: caller)

@@ -6,6 +6,7 @@ import Monitoring
 import Outbox
 import RunCore
 import RunVocabulary
+import SelfhealConfiguration
 import SelfhealEngine
 
 /// Logs, counts and reports the events of the outbox.
@@ -21,12 +22,17 @@ extension Daemon {
 
     private func observe(_ kind: OutboxEvent.Kind, of row: OutboxRow) {
         let fields = [JSONMember("channel", .string(row.channel)), JSONMember("id", .string(row.message.id))]
+        // A follow-up counts as delivered even if the channel had nothing to send.
+        if kind == .delivered, row.result.warning == nil, !row.message.kind.isFollowUp {
+            self.problemReports.add(
+                .clear(DaemonProblem.channel(row.channel), "Channel '\(row.channel)' delivers again.")
+            )
+        }
         switch kind {
         case .delivered where row.report != nil:
             let text = "channel '\(row.channel)' accepted \(row.message.id) after \(row.attempts.counted("attempt"))"
             self.log(.info, "notice_delivered", text, fields)
-        // A run journals and reports the first result of its own notices.
-        case .delivered, .failed: if !row.isAwaited { self.reportResult(of: row) }
+        case .delivered, .failed: self.reportResult(of: row)
         case .expired:
             let reason = row.report ?? ""
             self.log(
@@ -35,13 +41,10 @@ extension Daemon {
                 "gave up on \(row.message.id) for channel '\(row.channel)': \(reason)",
                 fields
             )
-            if row.origin != .report {
-                let message =
-                    "A notification for channel '\(row.channel)' was given up (\(reason)). "
-                    + "To list undelivered notifications: selfheal notify queue"
-                let notice = MonitorNotice(severity: .critical, runbook: nil, message: message)
-                self.mainMonitor.report(notice, on: "expired \(row.channel)", avoiding: [row.channel])
-            }
+            let message =
+                "A notification for channel '\(row.channel)' was given up (\(reason)). "
+                + "To list undelivered notifications: selfheal notify queue"
+            self.reportChannel(of: row, message, on: "expired", isUsable: false)
         case .grouped, .fallback: break
         }
     }
@@ -59,22 +62,47 @@ extension Daemon {
             return
         }
         let run = row.message.run == OutboxMessage.noRun ? nil : RunID(row.message.run)
-        self.record([delivery], of: run)
-        // The failure of a report is only recorded, so that reports cannot cause each other.
-        if row.origin != .report {
-            let what = run.map { "A notification of run \($0)" } ?? "A notification from the daemon"
-            let runbook = ["watch", "summary"].contains(row.message.runbook) ? nil : row.message.runbook
-            self.mainMonitor.report([delivery], of: what, on: run?.text ?? "daemon", runbook: runbook)
+        // A run journals and logs the first result of its own notices.
+        if !row.isAwaited {
+            self.record([delivery], of: run)
         }
+        guard let problem = delivery.problem else {
+            return
+        }
+        let isRequest = row.message.kind == .approvalRequest
+        let subject = run.map { run in
+            isRequest
+                ? "Run \(run) of '\(row.message.runbook)' is waiting for approval (see 'selfheal show \(run)'), but the request"
+                : "A notification of run \(run) of '\(row.message.runbook)' (see 'selfheal show \(run)')"
+        }
+        self.reportChannel(
+            of: row,
+            "\(subject ?? "A notification from the daemon") did not reach all its recipients. '\(row.channel)': \(problem)",
+            on: isRequest ? row.message.id : run?.text ?? "daemon",
+            isUsable: delivery.failure == nil
+        )
     }
 
-    /// Resolves the problems of an earlier daemon that a successful start has ended.
-    func resolveAtStart() async {
-        for problem in [
-            DaemonProblem.listener, DaemonProblem.configuration, DaemonProblem.discovery, DaemonProblem.memory,
-            DaemonProblem.missingVoters,
-        ] {
-            await self.resolve(problem, "The daemon has restarted.")
+    /// Raises the problem of a row's channel, which lasts until the channel delivers again.
+    private func reportChannel(of row: OutboxRow, _ message: String, on topic: String, isUsable: Bool) {
+        // The failure of a report is only recorded, so that reports cannot cause each other.
+        guard row.origin != .report else {
+            return
+        }
+        // A removed channel never delivers again, so nothing would end its problem.
+        let isConfigured = self.engine.configuration.channels.contains { $0.name == row.channel }
+        let problem = isConfigured ? DaemonProblem.channel(row.channel) : DaemonProblem.removedChannel
+        self.problemReports.add(
+            .raise(problem, .critical, message, avoiding: isUsable ? [] : [row.channel]),
+            throttledBy: topic,
+            at: self.now
+        )
+    }
+
+    /// Clears the problems of those channels that are no longer configured.
+    func clearRemovedChannels(among names: [String]) {
+        for name in Set(names).subtracting(self.engine.configuration.channels.map(\.name)) {
+            self.problemReports.add(.clear(DaemonProblem.channel(name), "Channel '\(name)' was removed."))
         }
     }
 }

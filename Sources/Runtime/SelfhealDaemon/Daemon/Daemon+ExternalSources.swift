@@ -3,7 +3,6 @@
 
 import ExternalSources
 import Logging
-import Monitoring
 import RunVocabulary
 
 /// Reports when Vault or Consul cannot be read, when cached values expire, and when the problem is over.
@@ -20,11 +19,9 @@ extension Daemon {
         var known: [String: SourceCondition] = [:]
         while (try? await Task.sleep(for: .seconds(1), clock: .continuous)) != nil {
             let statuses = ExternalSources.statuses
-            for (name, condition) in known where !statuses.contains(where: { $0.name == name }) {
+            for name in ["vault", "consul"] where !statuses.contains(where: { $0.name == name }) {
                 known[name] = nil
-                if condition != .fine {
-                    await self.resolve(name, "The section '\(name)' was removed from the configuration.")
-                }
+                await self.clear(name, "The section '\(name)' was removed from the configuration.")
             }
             // A failure that has not been retried yet changes nothing.
             for status in statuses where status.isFailing || status.problems.isEmpty && !status.isStarting {
@@ -50,13 +47,10 @@ extension Daemon {
         }
         let event = status.unusable > 0 ? "source_values_unusable" : "source_failed"
         self.log(.error, event, text, [JSONMember("source", .string(status.name))])
-        await self.deliver(
-            MonitorNotice(
-                severity: status.unusable > 0 ? .critical : .warning,
-                runbook: nil,
-                message: "\(text) To check it: selfheal doctor",
-                incident: status.name
-            )
+        await self.raise(
+            status.name,
+            status.unusable > 0 ? .critical : .warning,
+            "\(text) To check it: selfheal doctor"
         )
     }
 
@@ -66,6 +60,6 @@ extension Daemon {
         if wasFailing {
             self.log(.info, "source_recovered", text, [JSONMember("source", .string(name))])
         }
-        await self.resolve(name, text)
+        await self.clear(name, text)
     }
 }

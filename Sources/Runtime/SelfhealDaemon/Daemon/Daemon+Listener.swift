@@ -105,7 +105,7 @@ extension Daemon {
             opened = .now
             self.health.update { $0.listenerProblem = nil }
             self.log(.warning, "listening", "listening again on \(listener.address), port \(port)")
-            await self.resolve(DaemonProblem.listener, "The daemon receives alerts again.")
+            await self.clear(DaemonProblem.listener, "The daemon receives alerts again.")
         }
         await listener.server.stop()
     }
@@ -126,14 +126,8 @@ extension Daemon {
                 if !hasNotified {
                     hasNotified = true
                     let text = "The daemon cannot receive alerts: \(error). It keeps retrying."
-                    await self.notify(
-                        MonitorNotice(
-                            severity: .critical,
-                            runbook: nil,
-                            message: text,
-                            incident: DaemonProblem.listener
-                        )
-                    )
+                    self.log(.warning, "notice", text)
+                    await self.raise(DaemonProblem.listener, .critical, text)
                 }
             }
         }

@@ -31,7 +31,7 @@ extension Daemon {
     }
 
     /// Notifies operators of nodes that were dropped while they were not up, and of changes to the missing voters.
-    func reportVanishedNodes(known: inout [String]) async {
+    func reportVanishedNodes(known: inout [String]?) async {
         guard let discovery = self.dependencies.discovery else {
             return
         }
@@ -44,7 +44,7 @@ extension Daemon {
                     "Discovery no longer lists these nodes, which were down or unknown: \(lost.abbreviatedList). "
                     + "They are no longer monitored or healed; check that they were meant to be removed."
                 self.log(.warning, "discovery", text)
-                await self.deliver(MonitorNotice(severity: .warning, runbook: nil, message: text))
+                await self.raise(DaemonProblem.droppedNodes, .warning, text)
             }
         }
         let voters = discovery.missingVoters()
@@ -53,33 +53,32 @@ extension Daemon {
         }
         known = voters
         guard !voters.isEmpty else {
-            return await self.resolve(DaemonProblem.missingVoters, "Discovery lists all voters again.")
+            return await self.clear(DaemonProblem.missingVoters, "Discovery lists all voters again.")
         }
         let text =
             "Discovery no longer lists these voters: \(voters.map { NodeName($0) }.abbreviatedList). They stay in the "
             + "inventory and count towards the quorum. If they have left the ensemble, add them to 'retired' under 'discover'."
         self.log(.warning, "discovery", text)
-        await self.deliver(
-            MonitorNotice(severity: .warning, runbook: nil, message: text, incident: DaemonProblem.missingVoters)
-        )
+        await self.raise(DaemonProblem.missingVoters, .warning, text)
     }
 
     /// Notifies operators once when node discovery starts to fail, and once when it works again.
     func reportDiscovery(wasFailing: inout Bool) async {
         let problems = self.dependencies.discovery?.problems() ?? []
-        guard problems.isEmpty == wasFailing else {
-            return
-        }
-        wasFailing.toggle()
+        defer { wasFailing = !problems.isEmpty }
         guard !problems.isEmpty else {
-            self.log(.info, "discovery", "node discovery works again")
-            return await self.resolve(DaemonProblem.discovery, "Node discovery works again.")
+            if wasFailing {
+                self.log(.info, "discovery", "node discovery works again")
+            }
+            return await self.clear(DaemonProblem.discovery, "Node discovery works again.")
+        }
+        // The text can change with every attempt, so only the first is reported.
+        guard !wasFailing else {
+            return
         }
         let text = problems.joined(separator: "\n")
         self.log(.warning, "discovery", text)
-        await self.deliver(
-            MonitorNotice(severity: .warning, runbook: nil, message: text, incident: DaemonProblem.discovery)
-        )
+        await self.raise(DaemonProblem.discovery, .warning, text)
     }
 
     /// Freezes after a reload that removed many nodes, so that triggers do not act on half a cluster.

@@ -11,68 +11,69 @@ import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 
-/// Applies a changed configuration.
+/// Applies changed files.
 extension Daemon {
-    /// Passes changed files to the engine and all monitors.
-    ///
-    /// Invalid ones only remove access, and operators are notified.
+    /// Passes changed files to the engine and all monitors, and reports the files that are rejected.
     func reloadIfChanged() async {
+        guard let reloader = self.dependencies.reloader else {
+            return
+        }
         let old = self.engine.configuration
-        switch self.dependencies.reloader?.check(applying: self.reconfigureEngine) {
-        case .applied(let files): await self.adopt(files, replacing: old)
-        case .refused(let reason, let access): await self.keep(reason + self.withdrawAccess(notIn: access))
+        switch reloader.check(applying: self.reconfigureEngine) {
+        case .applied(let previous): await self.adopt(reloader.current, replacing: previous)
+        case .refused(let reason, let access):
+            if let access, self.engine.withdrawAccess(notIn: access) {
+                await self.applyRemovals()
+                await self.engine.recordConfiguration(replacing: old)
+            }
+            await self.engine.recordRefusedConfiguration(because: reason)
+            self.log(.error, "configuration_kept", reloader.current.refusalNotice ?? reason)
         case nil: break
+        }
+        let files = reloader.current
+        await self.report(DaemonProblem.configuration, files.refusalNotice, else: "The configuration was reloaded.")
+        await self.report(DaemonProblem.runbooks, files.rejectionNotice, else: "All runbooks are loaded.")
+    }
+
+    private func report(_ problem: String, _ notice: String?, else recovery: String) async {
+        if let notice {
+            await self.raise(problem, .critical, notice)
+        } else {
+            await self.clear(problem, recovery)
         }
     }
 
     private func reconfigureEngine(_ configuration: SelfhealConfiguration) throws {
-        let old = self.engine.configuration
-        guard old.http?.address == configuration.http?.address, old.http?.port == configuration.http?.port else {
-            throw EngineError("changing 'http: { listen: … }' needs a restart")
-        }
-        guard (old.http?.tls == nil) == (configuration.http?.tls == nil) else {
-            throw EngineError("adding or removing 'http: { tls: … }' needs a restart")
-        }
-        guard old.monitorScopes.map(old.label) == configuration.monitorScopes.map(configuration.label) else {
-            throw EngineError("adding, removing or renaming one of several clusters needs a restart")
-        }
         let tls = try ListenerTLS.load(configuration)
         try self.engine.reconfigure(configuration)
         self.listenerTLS.current.withLock { $0 = tls }
     }
 
-    private func adopt(_ files: LoadedFiles, replacing old: SelfhealConfiguration) async {
-        let (configuration, runbooks) = (files.configuration, files.runbooks)
+    private func adopt(_ files: LoadedFiles, replacing previous: LoadedFiles) async {
+        let (configuration, old) = (files.configuration, previous.configuration)
         await self.applyRemovals()
         self.metrics.watch(configuration.spanningInventory)
         self.nodeHealthTable.watch(configuration.spanningInventory)
         // Check for lost nodes before any trigger is evaluated on the remaining ones.
         let loss = await self.compareNodes()
         for monitor in self.monitors {
-            monitor.adopt(runbooks)
+            monitor.adopt(files.runbooks)
         }
-        await self.engine.recordConfiguration(replacing: old)
-        var seen: Set<String> = []
-        let names = runbooks.map(\.plan.runbook).filter { seen.insert($0).inserted }.joined(separator: ", ")
-        self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
+        let changed = files.runbooks(differingFrom: previous)
+        if let notice = files.rejectionNotice {
+            await self.engine.recordRefusedConfiguration(because: files.snapshot.rejections.joined(separator: "; "))
+            self.log(.error, "configuration_kept", notice)
+        }
+        if files.rejectionNotice == nil || !changed.isEmpty || configuration != old {
+            await self.engine.recordConfiguration(replacing: old, changedRunbooks: changed)
+            var seen: Set<String> = []
+            let names = files.runbooks.map(\.plan.runbook).filter { seen.insert($0).inserted }.joined(separator: ", ")
+            self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
+        }
         if let loss {
             self.logQueued(loss.inventoryLossNotice)
         }
-        await self.resolve(DaemonProblem.configuration, "The configuration was reloaded.")
-    }
-
-    /// Applies the removals in a refused configuration, and returns a remark about them for its notice.
-    private func withdrawAccess(notIn rules: AccessRules?) async -> String {
-        guard let rules else {
-            return ". 'people:' could not be read, so no access was removed"
-        }
-        let old = self.engine.configuration
-        guard self.engine.withdrawAccess(notIn: rules) else {
-            return ""
-        }
-        await self.applyRemovals()
-        await self.engine.recordConfiguration(replacing: old)
-        return ". The people, roles and permissions that it removes have been removed"
+        self.clearRemovedChannels(among: old.channels.map(\.name))
     }
 
     /// After a failure the people still have no access, and the next reload or daemon tries again.
@@ -84,13 +85,14 @@ extension Daemon {
             self.log(.error, "store", "cannot delete the credentials of removed people: \(reason)")
         }
     }
+}
 
-    private func keep(_ reason: String) async {
-        let text = "The changed configuration is invalid, so the previous one stays in use: \(reason)"
-        await self.engine.recordRefusedConfiguration(because: reason)
-        self.log(.error, "configuration_kept", text)
-        await self.deliver(
-            MonitorNotice(severity: .critical, runbook: nil, message: text, incident: DaemonProblem.configuration)
-        )
+extension LoadedFiles {
+    /// Returns the names of the runbooks that were added, removed or changed, also through a runbook that they call.
+    fileprivate func runbooks(differingFrom other: LoadedFiles) -> [String] {
+        func versions(_ files: LoadedFiles) -> Set<[String]> {
+            Set(files.runbooks.map { [$0.plan.runbook, "\($0.plan.digest) \($0.isManual)"] })
+        }
+        return Set(versions(self).symmetricDifference(versions(other)).map { $0[0] }).sorted()
     }
 }

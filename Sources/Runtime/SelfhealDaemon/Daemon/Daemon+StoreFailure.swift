@@ -4,18 +4,57 @@
 import Logging
 import Monitoring
 import RunVocabulary
+import SelfhealConfiguration
 import SelfhealEngine
 
-/// Exits after a store failure.
-///
-/// The store accepts no writes until it is reopened, so the daemon could monitor but never act.
+/// Handles a store that fails or hangs, in which case the daemon could monitor but never act.
 extension Daemon {
-    /// The time allowed for notifying operators before the daemon exits.
-    private static let exitNoticeTimeout = Milliseconds.seconds(20)
+    private static let stallCheckInterval = Milliseconds(500)
+
+    /// The reason that the store counts as hung, or `nil`.
+    var stallProblem: String? {
+        self.health.now.stalledSince.map { _ in
+            "a write to the store has taken more than \(self.dependencies.writeTimeLimit)"
+        }
+    }
+
+    /// Pages while a write hangs; it uses nothing that waits for the store.
+    func watchStore() async {
+        self.pages.resolve(.exit, "The daemon has restarted.")
+        var known: (write: Int?, since: Instant, checks: Int) = (nil, self.now, 0)
+        while (try? await Task.sleep(for: Self.stallCheckInterval.duration, clock: .continuous)) != nil {
+            let write = self.engine.currentStoreWrite
+            known = write != nil && write == known.write ? (write, known.since, known.checks + 1) : (write, self.now, 0)
+            // Checks are counted instead of the time, so that a pause of the whole process is not taken for a hang.
+            let isStalled = Self.stallCheckInterval * known.checks >= self.dependencies.writeTimeLimit
+            self.health.update { $0.stalledSince = isStalled ? known.since : nil }
+            guard let problem = self.stallProblem else {
+                // A write that hung and then failed is reported by the exit, and resolved by the next daemon.
+                if self.engine.storeFailure == nil {
+                    self.pages.resolve(.stall, "The store accepts writes again.")
+                    self.problemReports.add(.clear(DaemonProblem.storeStall, "The store accepts writes again."))
+                }
+                continue
+            }
+            let text =
+                "The daemon cannot heal or accept alerts, because \(problem). "
+                + "Check the disk or the database of the store."
+            if self.pages.open(.stall, text) {
+                self.log(.error, "store_stalled", text)
+                let paged = self.engine.configuration.watch.channels
+                self.problemReports.add(.raise(DaemonProblem.storeStall, .critical, text, avoiding: paged))
+            }
+        }
+    }
+
+    /// Pages that the daemon is about to exit; its next start resolves the page.
+    package func pageExit(because reason: String) async {
+        await self.pages.pageExit(because: reason)
+    }
 
     /// Returns whether the store has failed.
     ///
-    /// If so, it notifies operators and exits, so that the service manager restarts the daemon.
+    /// If so, it notifies operators and exits, because the store accepts no writes until it is reopened.
     func exitIfStoreFailed() async -> Bool {
         guard let reason = self.engine.storeFailure else {
             return false
@@ -28,8 +67,9 @@ extension Daemon {
         }
         let text = "The daemon is exiting, because it cannot write to the store: \(reason)"
         self.log(.error, "store", text)
-        await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text))
-        await self.engine.finishDeliveries(within: Self.exitNoticeTimeout)
+        self.pages.mark(.exit)
+        await self.notify(self.pages.notice(.exit, text))
+        await self.engine.finishDeliveries(within: DirectPages.exitTimeout)
         self.dependencies.giveUp(reason)
         return true
     }

@@ -47,6 +47,8 @@ package struct Daemon: Sendable {
         package var version: String
         /// Frees the memory of past log entries.
         package var shedLog: @Sendable () -> Void
+        /// The time after which a write to the store counts as hung.
+        package var writeTimeLimit = Milliseconds.seconds(15)
 
         package init(
             logger: Logger,
@@ -110,6 +112,8 @@ package struct Daemon: Sendable {
     let followers: Followers?
     let health = DaemonHealth()
     let problems = OpenProblems()
+    let problemReports = ProblemReports()
+    let pages: DirectPages
     let listenerTLS = ListenerTLS()
     let slackInbox = SlackInbox()
 
@@ -140,6 +144,9 @@ package struct Daemon: Sendable {
         self.metrics = metrics
         self.nodeHealthTable = nodeHealthTable
         self.followers = followers
+        self.pages = DirectPages(of: dependencies.instances?().own, logger: dependencies.logger) {
+            engine.configuration
+        }
     }
 
     /// The monitor of the default cluster.
@@ -154,7 +161,7 @@ package struct Daemon: Sendable {
 
     /// The reason that the daemon is unhealthy, or `nil`.
     var healthProblem: String? {
-        self.health.now.failure ?? self.monitors.lazy.compactMap(\.healthProblem).first
+        self.health.now.failure ?? self.stallProblem ?? self.monitors.lazy.compactMap(\.healthProblem).first
     }
 
     /// Monitors the clusters until the task is cancelled.
@@ -182,7 +189,11 @@ package struct Daemon: Sendable {
             if let loss {
                 self.logQueued(loss.inventoryLossNotice)
             }
-            work.addTask { await self.resolveAtStart() }
+            work.addTask { await self.applyProblemReports() }
+            work.addTask { await self.clearPastProblems() }
+            work.addTask { await self.watchStore() }
+            work.addTask { await self.watchInstances() }
+            work.addTask { await self.pingHeartbeatURL() }
             work.addTask { await self.tick() }
             work.addTask { await self.pruneOldRuns() }
             work.addTask { await self.publishAuditCheckpoints() }
@@ -219,7 +230,7 @@ package struct Daemon: Sendable {
         var marks = monitors.map { _ in ClusterMonitor.Checkpoint() }
         var knownOffset = Milliseconds.zero
         var isDiscoveryFailing = false
-        var missingVoters: [String] = []
+        var missingVoters: [String]?
         var memory = MemoryGovernor()
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(500), clock: .continuous)

@@ -109,7 +109,7 @@ extension ClusterMonitor {
             metrics: self.metrics,
             changed: self.waits(of: run),
             doubted: { self.inbox.yield(.doubted(run)) },
-            delivered: { self.delivered($0, $1, in: run, of: runbook) }
+            delivered: { self.record($1, of: run) }
         )
     }
 

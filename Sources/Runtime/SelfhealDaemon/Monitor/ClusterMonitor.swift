@@ -36,8 +36,6 @@ struct ClusterMonitor: Reporter {
         case reload
         /// The reason that each runbook's locks are unavailable.
         case lockConflicts([String: String])
-        /// A notice for the daemon's channels, except for those that have just failed.
-        case report(MonitorNotice, avoiding: [String])
     }
 
     /// The inbox size, which is far above what the probe and run limits allow in flight.
@@ -60,7 +58,6 @@ struct ClusterMonitor: Reporter {
     let current: CurrentRunbooks
     let times = ProbeTimeouts()
     let slowdown = ProbeSlowdown()
-    let throttle = NoticeThrottle()
     let batcher = ProbeResultBatcher()
     let answers = SharedAnswers()
     /// The manual runs that have not started yet.
@@ -165,7 +162,6 @@ struct ClusterMonitor: Reporter {
                     }
                     alarm.set(machine.wakeAt)
                 case .lockConflicts(let conflicts): machine.lockConflicts = conflicts
-                case .report(let notice, let failed): work.addTask { await self.send(notice, avoiding: failed) }
                 case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
                 case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
 import Synchronization
 
 /// The health of the process, apart from that of its monitors.
@@ -10,6 +11,8 @@ final class DaemonHealth: Sendable {
         var listenerProblem: String?
         /// The reason that the daemon is about to exit, or `nil`.
         var failure: String?
+        /// The time since which a write to the store hangs, or `nil`.
+        var stalledSince: Instant?
     }
 
     private let reading = Mutex(Reading())

@@ -5,22 +5,25 @@ package import SelfhealConfiguration
 
 /// The origin of the daemon's configuration and runbooks.
 package protocol ReloadSource: Sendable {
-    /// A text that changes when a file changes or a reload is requested; reading it must not block.
-    var state: String { get }
-    /// The access that the last load found, even if it failed, or `nil` if that is unknown.
-    var access: AccessRules? { get }
-    /// Loads everything.
+    /// The path of the main file, for messages.
+    var path: String { get }
+    /// A fingerprint of the changes since the last load, or `nil` if there are none; reading it must not block.
+    var pendingChange: String? { get }
+    /// Loads everything; a runbook that has errors keeps its version from `previous`.
     ///
-    /// If it throws, the errors have been reported, unless the load is only postponed.
-    func load() throws -> LoadedFiles
-    /// Makes the process use the secrets and the log of a configuration that has taken effect; it must not block.
-    func adopt(_ configuration: SelfhealConfiguration)
+    /// - Throws: ``LoadFailure``, or `ExternalLoad.Postponed` while values are being read from Vault or Consul.
+    func load(after previous: LoadedFiles?) throws -> LoadedFiles
+    /// Makes the process use the secrets and the log of files that have taken effect; it must not block.
+    func adopt(_ files: LoadedFiles)
 }
 
 /// A configuration with its runbooks.
 package struct LoadedFiles: Sendable {
     package var configuration: SelfhealConfiguration
     package var runbooks: [Daemon.Runbook]
+    package internal(set) var snapshot = FileSnapshot()
+    /// The access that the files grant, which limits the previous ones if these are refused.
+    var access: AccessRules?
 
     package init(configuration: SelfhealConfiguration, runbooks: [Daemon.Runbook]) {
         self.configuration = configuration
@@ -28,14 +31,28 @@ package struct LoadedFiles: Sendable {
     }
 }
 
-/// The reason that files were not loaded.
-package enum LoadFailure: Error {
-    /// The configuration has errors.
-    case invalid
-    /// A file is missing, or a runbook cannot be served.
-    case unusable
-    /// The log cannot be written.
-    case system
+/// A load that was refused, and whose errors have been reported.
+package struct LoadFailure: Error {
+    package enum Kind: Sendable {
+        /// The configuration has errors.
+        case invalid
+        /// A file is missing, or a runbook cannot be served.
+        case unusable
+        /// The log cannot be written.
+        case system
+    }
+
+    package let kind: Kind
+    /// The first error, with its file.
+    let reason: String
+    /// The access that the refused files grant, or `nil` if that is unknown.
+    var access: AccessRules?
+    var inputs = FileSnapshot.Inputs()
+
+    package init(_ kind: Kind, _ reason: String) {
+        self.kind = kind
+        self.reason = reason
+    }
 }
 
 /// The place to which the daemon logs.

@@ -45,6 +45,6 @@ extension HTTPRoutes {
             "'\(runbook)' was not started for \(alert.text), because the labels do not identify one of its clusters "
             + "(\(clusters.joined(separator: ", "))). Add the label '\(AlertRouter.label)' with the cluster's name."
         self.log("alert_without_cluster", text, [JSONMember("runbook", .string(runbook))])
-        self.report(MonitorNotice(severity: .warning, runbook: runbook, message: text), "no cluster for \(runbook)")
+        self.report(DaemonProblem.alertsWithoutCluster, text, on: runbook)
     }
 }

@@ -70,7 +70,7 @@ extension HTTPRoutes {
         )
         if isForAlerts, !isRead {
             let message = "Alerts are being lost. The daemon \(text). The log lists each refusal as 'alert_refused'."
-            self.report(MonitorNotice(severity: .warning, runbook: nil, message: message), "refused \(answer.status)")
+            self.report(DaemonProblem.refusedAlerts, message, on: "\(answer.status)")
         }
         return answer
     }
@@ -82,7 +82,7 @@ extension HTTPRoutes {
             + "0' in its receiver, or route fewer alerts to Selfheal."
         self.metrics.alerts(.truncated, count)
         self.log("alerts_truncated", text, [JSONMember("count", .int(Int64(count)))])
-        self.report(MonitorNotice(severity: .warning, runbook: nil, message: text), "truncated")
+        self.report(DaemonProblem.truncatedAlerts, text, on: "")
     }
 }
 

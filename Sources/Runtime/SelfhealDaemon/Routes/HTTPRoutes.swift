@@ -32,9 +32,9 @@ struct HTTPRoutes: Sendable {
         self.daemon.log(.error, event, message, fields)
     }
 
-    /// Notifies `watch.channels`, unless they were notified on the same topic a short time ago.
-    func report(_ notice: MonitorNotice, _ topic: String) {
-        self.daemon.mainMonitor.report(notice, on: topic)
+    /// Raises a problem with incoming alerts, which lasts until it has not recurred for a while.
+    func report(_ problem: String, _ message: String, on topic: String) {
+        self.daemon.problemReports.add(.raise(problem, .warning, message), throttledBy: topic, at: self.daemon.now)
     }
 
     /// The allowed clock skew in seconds.
@@ -89,11 +89,13 @@ struct HTTPRoutes: Sendable {
     @concurrent private func page() async -> HTTPAnswer {
         let readings = self.monitors.map(\.health.now)
         let clusters = zip(self.monitors, readings).filter { $0.0.scope != .spanning }
+        // A daemon whose write hangs has made no progress since that write began.
+        let progress = readings.map(\.handled) + [self.daemon.health.now.stalledSince].compactMap { $0 }
         let text = self.metrics.text(
             DaemonMetrics.Moment(
                 waitingAlerts: readings.reduce(0) { $0 + $1.waitingAlerts + $1.arriving },
                 isFrozen: readings.allSatisfy(\.isFrozen),
-                heartbeat: Double(readings.map(\.handled.milliseconds).min() ?? 0) / 1_000,
+                heartbeat: Double(progress.min()?.milliseconds ?? 0) / 1_000,
                 lastRound: clusters.compactMap(\.1.lastRound).min().map { Double($0.milliseconds) / 1_000 },
                 clusters: clusters.compactMap { monitor, reading in monitor.label.map { ($0, reading.isFrozen) } },
                 channels: (try? await self.engine.channelHealth()) ?? [],

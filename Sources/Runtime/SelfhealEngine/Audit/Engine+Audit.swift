@@ -13,7 +13,8 @@ import SystemIO
 /// The audit log's operations for the daemon.
 extension Engine {
     /// Records who may do what under the current configuration, even if it has just turned the audit log off.
-    package func recordConfiguration(replacing old: SelfhealConfiguration? = nil) async {
+    package func recordConfiguration(replacing old: SelfhealConfiguration? = nil, changedRunbooks: [String] = []) async
+    {
         let (new, policy) = (self.configuration, self.auditTrail.policy)
         guard new.audit.isEnabled || old?.audit.isEnabled == true else {
             return
@@ -35,6 +36,7 @@ extension Engine {
             [
                 "people": JSON.object(people).text, "permissions": permissions.map { JSON.object($0).text },
                 "audit": audit.text, "oidc": new.oidc.map(Self.description),
+                "changed_runbooks": changedRunbooks.isEmpty ? nil : changedRunbooks.joined(separator: ", "),
             ]
         )
         try? await self.store.appendAudit([event.row(encryptedBy: policy.cipher ?? self.formerCipher(old))], with: nil)

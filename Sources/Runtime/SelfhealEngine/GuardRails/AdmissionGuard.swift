@@ -48,7 +48,7 @@ final class AdmissionGuard: Sendable {
         }
         var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
         let evidence = await self.evidence(for: act)
-        self.lease?.enforce()
+        await self.lease?.enforceAfterHandover()
         let report =
             if let reason = self.update({ $0.admit(&ticket, given: evidence, ledger: &$1) }) {
                 CommandReport(.notSent(reason: reason))

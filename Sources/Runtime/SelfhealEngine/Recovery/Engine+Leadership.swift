@@ -25,6 +25,11 @@ extension Engine {
         return { lease.view }
     }
 
+    /// The instance from which this one has taken over without a handover, unless that was a standby's takeover.
+    package var failedLeader: String? {
+        self.lease.flatMap { $0.grant.isTakeover ? nil : $0.grant.failedLeader }
+    }
+
     /// Whether the store has failed in a way that another instance, or a restart of this one, can overcome.
     package var hasLostSharedStore: Bool {
         self.lease != nil && self.store.fault?.mayPass == true
@@ -111,7 +116,7 @@ extension OutboxDispatcher.Channels {
     /// Returns channels that check the lease before each attempt.
     func checking(_ lease: Lease?) -> Self {
         Self(policies: self.policies) { row, state in
-            lease?.enforce()
+            await lease?.enforceAfterHandover()
             return await self.attempt(row, state)
         }
     }

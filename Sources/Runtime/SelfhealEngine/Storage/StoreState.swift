@@ -31,6 +31,13 @@ package struct StoreState {
         return await StoreAccess.leader(self.configuration) != nil
     }
 
+    /// Whether a daemon has ever used the store.
+    package func hasHadDaemon() async -> Bool {
+        let keys = [StateKeys.watchedUntil(.main).name, StateKeys.watchedNodes(.main).name]
+        return await self.read { store in try await [store.setting(keys[0]), store.setting(keys[1])] != [nil, nil] }
+            ?? false
+    }
+
     /// Describes the active freezes: the author, start time and reason of each.
     ///
     /// Returns `nil` if there is no freeze or no store yet.

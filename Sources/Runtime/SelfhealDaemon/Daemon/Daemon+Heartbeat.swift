@@ -1,0 +1,55 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import Logging
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// Lets an outside service notice that the daemon has died or hangs.
+extension Daemon {
+    /// Requests `watch.heartbeat_url` at its interval, and only while the daemon is healthy.
+    func pingHeartbeatURL() async {
+        var transfer: CurlTransfer?
+        var last: ContinuousClock.Instant?
+        var knownFailure: String?
+        while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
+            let configuration = self.engine.configuration
+            guard let url = configuration.heartbeatURL, self.healthProblem == nil,
+                last.map({ .now >= $0 + configuration.heartbeatURLInterval.duration }) ?? true
+            else {
+                continue
+            }
+            last = .now
+            let client = transfer ?? CurlTransfer()
+            transfer = client
+            let failure = await Self.ping(url, over: client)
+            if failure != knownFailure, !Task.isCancelled {
+                let text = failure.map { "the request of 'watch.heartbeat_url' failed: \($0)" }
+                self.log(text == nil ? .info : .error, "heartbeat", text ?? "'watch.heartbeat_url' answers again")
+            }
+            knownFailure = failure
+        }
+        await transfer?.shutdown()
+    }
+
+    /// Returns the failure, without any part of the URL.
+    private static func ping(_ url: Secret<String>, over transfer: CurlTransfer) async -> String? {
+        var request = HTTPRequest(url: url.reveal(), responseLimit: 4_096, proxy: .environment)
+        request.truncatesResponse = true
+        do {
+            let status = try await transfer.perform(request).status
+            return (200..<300).contains(status) ? nil : "status \(status)"
+        } catch {
+            return switch error.code {
+            case .refused: "the connection was refused"
+            case .timedOut: "it timed out"
+            case .nameNotFound: "the host name was not found"
+            case .tlsFailed: "the TLS handshake failed"
+            case .badURL: "the URL is invalid"
+            default: "the connection failed"
+            }
+        }
+    }
+}

@@ -1,0 +1,24 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import SelfhealEngine
+
+extension DaemonProblem {
+    static let runbooks = "runbooks"
+    static let storeStall = "store-stall"
+    static let backup = "backup"
+    /// It has no observable end, so an operator closes it.
+    static let droppedNodes = "dropped-nodes"
+    static let unplannedTakeover = "unplanned-takeover"
+    static let missingInstances = "missing-instances"
+    static let differentInstances = "different-instances"
+    /// A notification was addressed to a channel that is no longer configured.
+    static let removedChannel = "removed-channel"
+    static let refusedAlerts = "refused-alerts"
+    static let truncatedAlerts = "truncated-alerts"
+    static let alertsWithoutCluster = "alerts-without-cluster"
+
+    static func channel(_ name: String) -> String {
+        "channel-\(name)"
+    }
+}

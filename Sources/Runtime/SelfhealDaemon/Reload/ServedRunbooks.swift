@@ -1,0 +1,236 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import ProjectFiles
+import RunPlan
+import RunVocabulary
+import RunbookSource
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// Loads the runbooks of one configuration, and checks that the daemon can serve them.
+struct ServedRunbooks {
+    /// The results of simulating automatic runbooks, keyed by their input.
+    typealias Trials = [String: String?]
+
+    private struct Rejection: Error {
+        /// The first error, with its file.
+        let reason: String
+    }
+
+    private struct Entry {
+        let version: FileSnapshot.Runbook
+        /// The plan with the configuration's settings.
+        let plan: Plan
+        let source: String
+    }
+
+    private let configuration: SelfhealConfiguration
+    private let report: (String) -> Void
+    private let knownTrials: Trials
+    private var entries: [Entry] = []
+    /// The trials that this load has used.
+    private(set) var trials: Trials = [:]
+    /// One description for each runbook that keeps its previous version or is left out.
+    private(set) var rejections: [String] = []
+
+    init(for configuration: SelfhealConfiguration, trials: Trials = [:], report: @escaping (String) -> Void) {
+        self.configuration = configuration
+        self.knownTrials = trials
+        self.report = report
+    }
+
+    var versions: [FileSnapshot.Runbook] {
+        self.entries.map(\.version)
+    }
+
+    /// Each runbook, once for each monitor that watches it.
+    var runbooks: [Daemon.Runbook] {
+        self.entries.flatMap { entry -> [Daemon.Runbook] in
+            var runbook = Daemon.Runbook(plan: entry.plan, parameters: [:], source: entry.source)
+            runbook.isManual = entry.version.isManual
+            guard !runbook.isManual else {
+                return [runbook]
+            }
+            for parameter in entry.plan.parameters {
+                runbook.parameters[parameter.name] = parameter.defaultValue
+            }
+            let isSpanning = self.configuration.hasSeveralClusters && entry.plan.spansClusters
+            return entry.version.placements.map { placement in
+                runbook.objection = placement.objection
+                runbook.scope = isSpanning ? .spanning : .cluster(placement.clusterKey)
+                return runbook
+            }
+        }
+    }
+
+    /// Loads the configured runbooks and those in `more` from their files, and reports their errors.
+    ///
+    /// Without `previous` versions, every error is fatal. With them, a runbook that has an error keeps its previous
+    /// version or is left out, unless the configuration cannot be used with that version either.
+    mutating func load(
+        adding more: [String],
+        previous: [FileSnapshot.Runbook]?,
+        willRead: @escaping @Sendable (String) -> Void
+    ) throws(LoadFailure) {
+        let watched = self.configuration.watchedRunbooks.map(\.value) + more
+        let paths = (self.configuration.watchedRunbooks + self.configuration.manualRunbooks).map(\.value) + more
+        var results: [(path: String, result: Result<Entry, Rejection>)] = []
+        for path in paths {
+            do {
+                results.append((path, .success(try self.read(path, isManual: !watched.contains(path), willRead))))
+            } catch {
+                results.append((path, .failure(error)))
+            }
+        }
+        // A runbook that is in effect keeps its name, so a copy or an edit that takes the name is the one to reject.
+        let owners = (previous ?? []).filter { old in
+            results.contains { $0.path == old.path && ((try? $0.result.get().version.name) ?? old.name) == old.name }
+        }
+        var errors: [String] = []
+        var isComplete = true
+        for (path, result) in results {
+            let reason: String
+            switch result {
+            case .failure(let rejection): reason = rejection.reason
+            case .success(let entry):
+                guard let owner = owners.first(where: { $0.name == entry.version.name && $0.path != path }) else {
+                    self.entries.append(entry)
+                    continue
+                }
+                reason = self.rejection(of: path, "the runbook in \(owner.path) is also called '\(owner.name)'").reason
+            }
+            guard let old = previous?.first(where: { $0.path == path && $0.isManual != watched.contains(path) }) else {
+                errors += previous == nil ? [reason] : []
+                self.rejections.append("\(reason) (it is not loaded)")
+                isComplete = false
+                continue
+            }
+            errors += self.restore(old) ? [] : [reason]
+            self.rejections.append("\(reason) (the previous one stays in use)")
+        }
+        // A maintenance window may name a runbook that is left out.
+        for text in self.conflicts(checkingWindows: isComplete || previous == nil) {
+            self.report(text)
+            errors.append(text)
+        }
+        if let first = errors.first {
+            throw LoadFailure(.unusable, first)
+        }
+    }
+
+    /// Adds a version that was accepted earlier, and returns whether the configuration can be used with it.
+    ///
+    /// It is not compared with the nodes and approvers again.
+    mutating func restore(_ version: FileSnapshot.Runbook) -> Bool {
+        let file = InputReader(replaying: version.inputs).runbook(at: version.path).variant(for: self.configuration)
+        guard let settled = file.plan.map({ ResolvedPlan($0, by: self.configuration) }), !settled.diagnostics.hasErrors,
+            version.isManual || WatchRules.obstacle(toWatching: settled.plan, self.configuration) == nil
+        else {
+            return false
+        }
+        self.entries.append(Entry(version: version, plan: settled.plan, source: file.file.text))
+        return true
+    }
+
+    private func conflicts(checkingWindows: Bool) -> [String] {
+        let names = self.entries.map(\.version.name)
+        let repeated = Set(names).filter { name in names.count { $0 == name } > 1 }.sorted()
+        return repeated.map { "two of the watched runbooks are called '\($0)'" }
+            + (checkingWindows ? WatchRules.problems(in: self.configuration.watch.maintenance, runbooks: names) : [])
+    }
+
+    private mutating func read(
+        _ path: String,
+        isManual: Bool,
+        _ willRead: @escaping @Sendable (String) -> Void
+    ) throws(Rejection) -> Entry {
+        // A runbook's tests determine whether it may start without approval.
+        TestFiles.beside(path).map(willRead)
+        let reader = InputReader(willRead: willRead)
+        let file = reader.runbook(at: path).variant(for: self.configuration)
+        guard let written = file.plan else {
+            try self.requireNoErrors(file.diagnostics, in: file.files, of: path)
+            throw self.rejection(of: path, "it is not a runbook")
+        }
+        let settled = ResolvedPlan(written, by: self.configuration)
+        let sources = Set(settled.diagnostics.map(\.span.path)).map {
+            SourceFile(path: $0, text: TextFile.text(of: $0))
+        }
+        try self.requireNoErrors(settled.diagnostics, in: sources, of: path)
+        let version = FileSnapshot.Runbook(
+            path: path,
+            name: settled.plan.runbook,
+            isManual: isManual,
+            inputs: reader.inputs,
+            placements: isManual ? [] : try self.placements(of: settled.plan, in: file, at: path)
+        )
+        return Entry(version: version, plan: settled.plan, source: file.file.text)
+    }
+
+    private mutating func placements(
+        of plan: Plan,
+        in file: RunbookFile,
+        at path: String
+    ) throws(Rejection) -> [FileSnapshot.Placement] {
+        if let obstacle = WatchRules.obstacle(toWatching: plan, self.configuration) {
+            throw self.rejection(of: path, obstacle)
+        }
+        let asked = WatchRules.asked(plan, self.configuration.watch)
+        let served = ServedClusters(of: asked, in: file, self.configuration)
+        for omission in served.omissions {
+            self.report("\(path): \(omission)")
+        }
+        var placements: [FileSnapshot.Placement] = []
+        for cluster in served.configurations {
+            let mismatches = RunbookFit.mismatches(of: asked, in: file, requestedBy: Engine.daemonName, cluster)
+            try self.requireNoErrors(mismatches, in: file.files, of: path)
+            let objection = plan.autonomy == .automatic ? self.objection(to: plan, at: path, cluster) : nil
+            placements.append(FileSnapshot.Placement(clusterKey: cluster.inventory.home, objection: objection))
+        }
+        return placements
+    }
+
+    /// Returns the reason why an automatic runbook needs approval, if any.
+    ///
+    /// The runbook is simulated whenever it or its tests change.
+    private mutating func objection(to plan: Plan, at path: String, _ cluster: SelfhealConfiguration) -> String? {
+        let tests = TestFiles.beside(path).flatMap { TextFile.exists($0) ? $0 : nil }
+        let inventory = cluster.inventory(for: plan)
+        let key = "\(plan.digest) \(tests.map(TextFile.changeMark) ?? "") \(inventory.nodes.map(\.name.text))"
+        if let known = self.knownTrials[key] {
+            self.trials[key] = .some(known)
+            return known
+        }
+        let objection = UnattendedStart.objection(to: plan, tests: tests, in: inventory)
+        if let objection {
+            self.report("\(path): starts need approval despite 'autonomy: automatic', because \(objection)")
+        }
+        self.trials[key] = .some(objection)
+        return objection
+    }
+
+    private func rejection(of path: String, _ problem: String) -> Rejection {
+        self.report("\(path): \(problem)")
+        return Rejection(reason: "\(path): \(problem)")
+    }
+
+    /// Reports the diagnostics of the runbook at `path`, and throws if one is an error.
+    private func requireNoErrors(_ diagnostics: [Diagnostic], in files: [SourceFile], of path: String) throws(Rejection)
+    {
+        if !diagnostics.isEmpty {
+            self.report(DiagnosticRenderer(files: files).render(diagnostics))
+        }
+        if let error = diagnostics.first(where: { $0.severity == .error }) {
+            throw Rejection(reason: error.span.path == path ? error.locatedText : "\(path): \(error.locatedText)")
+        }
+    }
+}
+
+extension Diagnostic {
+    /// The message with its file, line and code, on one line.
+    var locatedText: String {
+        "\(self.span.path)\(self.span.isWholeFile ? "" : ", line \(self.span.start.line)"): \(self.message) [\(self.code)]"
+    }
+}

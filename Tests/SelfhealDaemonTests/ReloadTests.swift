@@ -1,0 +1,151 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import NodeDiscovery
+import ProjectFiles
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+import Synchronization
+import Testing
+
+@testable import SelfhealDaemon
+
+/// Edits real files under a reloader.
+@Suite final class ReloadTests: Sendable {
+    private struct NoLog: LogDestination {
+        func prepare(_ configuration: SelfhealConfiguration) -> String? { nil }
+        func adopt(_ configuration: SelfhealConfiguration) {}
+    }
+
+    private let directory: String
+    private let messages = Mutex<[String]>([])
+
+    init() throws {
+        self.directory = try Service.directory()
+        try self.configure()
+        try self.write("outer.yaml", "runbook: outer\nsteps: [{ id: a, call: { runbook: inner.yaml } }]")
+        try self.write("inner.yaml", "runbook: inner\nsteps: [{ id: a, pause: 1s }]")
+        try self.write(
+            "gated.yaml",
+            """
+            runbook: gated
+            autonomy: observe
+            triggers: [{ cron: "0 3 * * *" }]
+            steps:
+              - { id: a, approve: { message: Go, from: [role:sre], needed: 2, timeout: 1m, on_timeout: refused } }
+            """
+        )
+    }
+
+    deinit {
+        try? FileManager.default.removeItem(atPath: self.directory)
+    }
+
+    private func write(_ name: String, _ text: String) throws {
+        try (text + "\n").write(toFile: "\(self.directory)/\(name)", atomically: true, encoding: .utf8)
+    }
+
+    private func configure(people: [String] = ["ada", "lin"], manual: String = "outer.yaml", more: String = "") throws {
+        let text = """
+            cluster: {}
+            people: [\(people.map { "{ name: \($0), roles: [sre] }" }.joined(separator: ", "))]
+            watch: { runbooks: [gated.yaml], manual: [\(manual)] }
+            \(more)
+            """
+        try self.write("selfheal.yaml", text)
+    }
+
+    private func source() -> ServiceFiles {
+        let loader = ConfigurationLoader(
+            path: "\(self.directory)/selfheal.yaml",
+            sources: ConfigurationSources(environment: [:]),
+            discovery: NodeDiscovery()
+        ) { [weak self] message in self?.messages.withLock { $0.append(message) } }
+        return ServiceFiles(loader: loader, runbooks: [], log: NoLog())
+    }
+
+    private func start() async throws -> Reloader {
+        let source = self.source()
+        let reloader = Reloader(source, files: try await source.loadFirst())
+        #expect(reloader.check() == nil && reloader.check() == nil, "nothing has changed yet")
+        return reloader
+    }
+
+    /// Returns the files after the two checks that a change takes.
+    private func reloaded(_ reloader: Reloader) -> LoadedFiles {
+        #expect(reloader.check() == nil, "the file may be half written")
+        #expect(reloader.check() != nil)
+        #expect(reloader.check() == nil && reloader.check() == nil, "a change is read once")
+        return reloader.current
+    }
+
+    private static func plans(_ files: LoadedFiles) -> [String: String] {
+        Dictionary(uniqueKeysWithValues: files.runbooks.map { ($0.plan.runbook, "\($0.plan.digest)") })
+    }
+
+    private static func people(_ files: LoadedFiles) -> [String] {
+        files.configuration.people.map(\.name.text)
+    }
+
+    @Test func `a called runbook is watched, also while it is missing`() async throws {
+        let reloader = try await self.start()
+        let before = Self.plans(reloader.current)
+        try FileManager.default.removeItem(atPath: "\(self.directory)/inner.yaml")
+        #expect(self.reloaded(reloader).rejectionNotice?.contains("outer.yaml") == true)
+        #expect(Self.plans(reloader.current) == before)
+        try self.write("inner.yaml", "runbook: inner\nsteps: [{ id: a, pause: 2s }]")
+        #expect(self.reloaded(reloader).rejectionNotice == nil)
+        #expect(Self.plans(reloader.current)["outer"] != before["outer"])
+    }
+
+    @Test func `broken runbooks keep their versions, and other changes apply`() async throws {
+        let reloader = try await self.start()
+        let before = Self.plans(reloader.current)
+        try self.write("inner.yaml", "runbook: inner\nstepz: []")
+        try self.write("new.yaml", "runbook: [")
+        try self.write("copy.yaml", "runbook: outer\nsteps: [{ id: a, pause: 1s }]")
+        try self.configure(people: ["ada"], manual: "copy.yaml, outer.yaml, new.yaml")
+        let files = self.reloaded(reloader)
+        #expect(Self.people(files) == ["ada"] && Self.plans(files) == before && files.refusalNotice == nil)
+        let expected = [
+            ["gated.yaml", "RB0530", "previous one stays"], ["copy.yaml", "also called 'outer'", "not loaded"],
+            ["outer.yaml", "previous one stays"], ["new.yaml", "not loaded"],
+        ]
+        #expect(files.snapshot.rejections.count == expected.count)
+        for (rejection, words) in zip(files.snapshot.rejections, expected) {
+            #expect(words.allSatisfy { rejection.contains($0) }, "\(rejection)")
+        }
+    }
+
+    @Test(arguments: [
+        (#"http: { listen: "127.0.0.1:1" }"#, "needs a restart"), ("store: { folder: other }", "needs a restart"),
+        ("monitorin: {}", "selfheal.yaml, line 4"),
+    ])
+    func `a restarted daemon has the files that were in effect, without removed people`(
+        edit: String,
+        reason: String
+    ) async throws {
+        let reloader = try await self.start()
+        try self.configure(people: ["ada", "lin", "kim"])
+        let before = Self.plans(self.reloaded(reloader))
+        try self.configure(more: edit)
+        #expect(self.reloaded(reloader).refusalNotice?.contains(reason) == true)
+        for name in ["selfheal.yaml", "gated.yaml", "inner.yaml"] {
+            try self.write(name, "[")
+        }
+        let (source, snapshot) = (self.source(), try #require(FileSnapshot(bytes: reloader.current.snapshot.bytes)))
+        let next = Reloader(source, files: try #require(source.restore(snapshot)))
+        let files = self.reloaded(next)
+        #expect(Self.people(files) == ["ada", "lin"] && Self.plans(files) == before && files.refusalNotice != nil)
+        try self.configure()
+        #expect(self.reloaded(next).refusalNotice == nil && Self.plans(next.current) == before)
+    }
+
+    @Test func `an unknown runbook under fixed_parameters is reported`() async throws {
+        try self.configure(more: "fixed_parameters: { outre: { node: a } }")
+        _ = try await self.start()
+        #expect(self.messages.withLock { $0 }.contains { $0.contains("warning") && $0.contains("'outre'") })
+    }
+}

@@ -1,0 +1,76 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Dispatch
+import Doctor
+import Foundation
+import RunVocabulary
+import SQLiteStorage
+import SelfhealConfiguration
+import SelfhealDaemon
+import SelfhealEngine
+import Synchronization
+import TestSupport
+import Testing
+
+/// A daemon that hangs or has stopped does not look healthy.
+@Suite struct StallTests {
+    @Test func `a hanging write fails the health checks, pages, and stops the heartbeat until it ends`() async throws {
+        let pings = Mutex<[String]>([])
+        let receiver = try ScriptedServer { connection, _ in
+            if let line = connection.request()?.head.first {
+                pings.withLock { $0.append(line) }
+                connection.answer("200 OK", headers: ["Connection: close"])
+            }
+        }
+        defer { receiver.stop() }
+        let hangs = Atomic(false)
+        let release = DispatchSemaphore(value: 0)
+        let faults = StoreFaults {
+            if hangs.exchange(false, ordering: .relaxed) {
+                release.wait()
+            }
+        }
+        let directory = try Service.directory()
+        let url = "http://127.0.0.1:\(receiver.port)/ping/abc"
+        let watch = "channels: [record]\n  heartbeat_url: \(url)\n  heartbeat_url_interval: 1s"
+        let service = try await Service(directory, watch: watch, faults: faults)
+        try await waitUntil("a heartbeat") { pings.withLock { $0.first } == "GET /ping/abc HTTP/1.1" }
+
+        hangs.store(true, ordering: .relaxed)
+        async let write: Void = service.engine.setWatchedUntil(Instant(milliseconds: 7))
+        try await waitUntil("the page") {
+            (try? String(contentsOfFile: "\(directory)/notices.jsonl", encoding: .utf8))?.contains("cannot heal")
+                == true
+        }
+        let count = pings.withLock { $0.count }
+        for path in ["/health", "/ready"] {
+            let answer = try await RawClient.get(port: service.port, path)
+            #expect(answer.status == 503 && answer.text == "a write to the store has taken more than 1s\n")
+        }
+        let marker = "\(directory)/store/paged-store-stall"
+        try await waitUntil("the marker") { FileManager.default.fileExists(atPath: marker) }
+        let findings = await DaemonCheck.findings(in: service.engine.configuration)
+        #expect(findings.map(\.grade) == [.wrong])
+        #expect(pings.withLock { $0.count } == count)
+
+        release.signal()
+        try await write
+        try await waitUntil("the next heartbeat") { pings.withLock { $0.count } > count }
+        try await waitUntil("the resolution") { !FileManager.default.fileExists(atPath: marker) }
+        try await service.stop()
+        try FileManager.default.removeItem(atPath: directory)
+    }
+
+    @Test func `doctor reports a stopped daemon only if one has run`() async throws {
+        let directory = try Service.directory()
+        let configuration = try Service.configuration(directory)
+        #expect(await DaemonCheck.findings(in: configuration).isEmpty)
+        let service = try await Service(directory)
+        #expect(await DaemonCheck.findings(in: configuration).isEmpty)
+        try await service.stop()
+        let details = await DaemonCheck.findings(in: configuration).map(\.detail)
+        #expect(details == ["no daemon is running, so nothing is monitored or healed"])
+        try FileManager.default.removeItem(atPath: directory)
+    }
+}
