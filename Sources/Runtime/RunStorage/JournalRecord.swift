@@ -62,7 +62,7 @@ package enum JournalLimits {
     /// Bytes in a run's parameters, in an alert, and in a setting's value.
     package static let valueBytes = 1 << 20
     /// Runs whose last position is remembered; beyond that it is read from the store again.
-    package static let cachedRuns = 20_000
+    package static let cachedRuns = 2_000
     /// Seconds that a statement waits for a foreign process that holds the database.
     package static let busySeconds = 5.0
     /// Pages in the write-ahead log that trigger a checkpoint.

@@ -73,7 +73,10 @@ package final class OutboxDispatcher: Sendable {
     /// Starts delivering, unless that has been done.
     package func start(observer: (@Sendable (Event) -> Void)? = nil) {
         self.state.withLock { state in
-            state.observer = observer ?? state.observer
+            // Every run calls this. Passing the stored closure through '??' would wrap it in another thunk each time.
+            if let observer {
+                state.observer = observer
+            }
             state.task = state.task ?? Task { await self.run() }
         }
     }
