@@ -12,6 +12,7 @@ import RunVocabulary
 import RunbookCompiler
 import SelfhealConfiguration
 import SelfhealEngine
+import Synchronization
 
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -152,13 +153,22 @@ struct Resume: AsyncParsableCommand {
 
 enum RunNaming {
     private static let letters = Array("abcdefghjkmnpqrstuvwxyz23456789")
+    private static let tailCount = 31 * 31 * 31 * 31
+    /// It is no multiple of 31, so a process uses every tail before it repeats one; random tails would collide in a burst.
+    private static let stride = 570_781
+    private static let position = Atomic(Int.random(in: 0..<tailCount))
 
     /// Returns a unique run id such as `20261121-034210-x7k2`, which sorts by time and is easy to read aloud.
     static func fresh() -> RunID {
         let now = CivilDateTime(seconds: Int64(time(nil)))
         let day = now.dateText.filter(\.isNumber)
         let clock = now.timeText.filter(\.isNumber)
-        let tail = String((0..<4).map { _ in self.letters.randomElement() ?? "x" })
+        var number = self.position.add(self.stride, ordering: .relaxed).newValue % self.tailCount
+        var tail = ""
+        for _ in 0..<4 {
+            tail.append(self.letters[number % self.letters.count])
+            number /= self.letters.count
+        }
         return RunID("\(day)-\(clock)-\(tail)")
     }
 }
