@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import RunPlan
 import RunVocabulary
 import Testing
 
@@ -78,5 +79,39 @@ import Testing
         let others = String(repeating: #"{"labels":{"alertname":"Noise"}},"#, count: 10_000)
         let message = try Self.read(#"[\#(others){"labels":{"alertname":"Down"}}]"#)
         #expect(message.alerts.count == 1 && message.unwanted == 10_000)
+    }
+
+    @Test func `a large message is read in parts, with its group's status and the places of its mistakes`() throws {
+        let note = String(repeating: "x", count: 400_000)
+        let alerts = (0..<7).map { #"{"annotations":{"a":"\#(note)"},"labels":{"alertname":"Down","n":\#($0)}}"# }
+        var message = try Self.read(#"{"alerts":[\#(alerts.joined(separator: ",")),{}],"status":"resolved"}"#)
+        var (parts, refusals) = ([String](), [String]())
+        repeat {
+            parts.append(message.alerts.filter { !$0.isFiring }.compactMap { $0.label("n") }.joined())
+            refusals += message.refusals.map(\.message)
+        } while message.advance(wanting: { _ in false })
+        #expect(parts == ["012", "345", "6"])
+        #expect(refusals == ["alerts[7]: the label 'alertname' is missing or empty"])
+    }
+
+    @Test func `escapes, spaces and brackets in strings do not confuse the reader`() throws {
+        let message = try Self.read(
+            #"""
+             { "x" : [ "]\\" , { "alerts" : [ ] } ] ,
+              "\u0061lerts" : [ { "a" : "\"}, {" , "labels" : { "" : "" , "b\"" : "\\\u00e9, [" , "c" : -1.5 ,
+                "d" : true , "alertname" : "Down" } } ] }
+
+            """#
+        )
+        let labels = message.alerts.flatMap(\.labels).map { "\($0.name)=\($0.value)" }
+        #expect(labels == ["=", "alertname=Down", #"b"=\é, ["#, "c=-1.5", "d=true"])
+    }
+
+    @Test(arguments: [#""a":[1,]"#, #""a":"\q""#, #""a":1,"a":2"#, #""a":tru"#, #""a":"b"#])
+    func `a syntax error in a field that is not read still refuses the message`(field: String) {
+        let refusal = #expect(throws: AlertReader.Refusal.self) {
+            try Self.read(#"[{"labels":{"alertname":"Down"},\#(field)}]"#)
+        }
+        #expect(refusal?.message.contains("invalid JSON") == true)
     }
 }

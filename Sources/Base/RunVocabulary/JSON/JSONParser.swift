@@ -48,16 +48,34 @@ extension JSON {
     package init(parsing text: String, limits: JSONLimits = JSONLimits()) throws(JSONError) {
         try self.init(parsing: Array(text.utf8), limits: limits)
     }
+
+    /// Checks the syntax without building the value, which can need twenty times the memory of its text.
+    ///
+    /// Strings may contain invalid UTF-8, and duplicates are sought only among the first short names of an object.
+    package static func validate(_ bytes: [UInt8], limits: JSONLimits) throws(JSONError) {
+        guard bytes.count <= limits.bytes else {
+            throw JSONError("longer than \(limits.bytes) bytes", at: limits.bytes)
+        }
+        try bytes.withUnsafeBufferPointer { (buffer) throws(JSONError) in
+            var parser = JSONParser(bytes: buffer, depthLimit: limits.depth)
+            parser.keepsValues = false
+            _ = try parser.document()
+        }
+    }
 }
 
 private struct JSONParser {
     let bytes: UnsafeBufferPointer<UInt8>
     let depthLimit: Int
+    /// If not, every string and container is returned empty.
+    var keepsValues = true
     private var index = 0
     private var depth = 0
 
     /// Objects up to this size are searched for a name used twice without building a set.
     private static let smallObject = 12
+    /// The number and the length of one object's names that are compared when no values are kept.
+    private static let comparedNames = (count: 1_000, bytes: 256)
 
     init(bytes: UnsafeBufferPointer<UInt8>, depthLimit: Int) {
         self.bytes = bytes
@@ -97,12 +115,16 @@ private struct JSONParser {
                 let start = self.index
                 guard self.peek == UInt8(ascii: "\"") else { throw self.error("a member name in quotes is missing") }
                 let name = try self.string()
-                guard !Self.isUsed(name, in: members, &names) else {
+                guard self.keepsValues ? !Self.isUsed(name, in: members, &names) : !self.isUsed(from: start, &names)
+                else {
                     throw JSONError("this member name is used twice", at: start)
                 }
                 self.skipSpace()
                 guard self.take(UInt8(ascii: ":")) else { throw self.error("a colon is missing") }
-                members.append(JSONMember(name, try self.value()))
+                let value = try self.value()
+                if self.keepsValues {
+                    members.append(JSONMember(name, value))
+                }
                 self.skipSpace()
             } while self.take(UInt8(ascii: ","))
             guard self.take(UInt8(ascii: "}")) else { throw self.error("a comma or the object's end is missing") }
@@ -119,13 +141,25 @@ private struct JSONParser {
         return !names.insert(name).inserted
     }
 
+    /// Compares the name that was just read as it is written.
+    private func isUsed(from start: Int, _ names: inout Set<String>) -> Bool {
+        guard names.count < Self.comparedNames.count, self.index - start <= Self.comparedNames.bytes else {
+            return false
+        }
+        let name = UnsafeBufferPointer(rebasing: self.bytes[start..<self.index])
+        return !names.insert(String(decoding: name, as: UTF8.self)).inserted
+    }
+
     private mutating func array() throws(JSONError) -> JSON {
         try self.descend()
         var elements: [JSON] = []
         self.skipSpace()
         if !self.take(UInt8(ascii: "]")) {
             repeat {
-                elements.append(try self.value())
+                let value = try self.value()
+                if self.keepsValues {
+                    elements.append(value)
+                }
                 self.skipSpace()
             } while self.take(UInt8(ascii: ","))
             guard self.take(UInt8(ascii: "]")) else { throw self.error("a comma or the array's end is missing") }
@@ -200,7 +234,10 @@ extension JSONParser {
                 return result.isEmpty ? tail : result + tail
             case UInt8(ascii: "\\"):
                 result += try self.text(from: start)
-                result.unicodeScalars.append(try self.escape())
+                let scalar = try self.escape()
+                if self.keepsValues {
+                    result.unicodeScalars.append(scalar)
+                }
                 start = self.index
             case 0x00..<0x20:
                 throw self.error("a control character must be escaped")
@@ -212,6 +249,7 @@ extension JSONParser {
     }
 
     private func text(from start: Int) throws(JSONError) -> String {
+        guard self.keepsValues else { return "" }
         let slice = UnsafeBufferPointer(rebasing: self.bytes[start..<self.index])
         guard let text = String(validating: slice, as: UTF8.self) else {
             throw JSONError("this string is not valid UTF-8", at: start)

@@ -18,8 +18,10 @@ package enum AlertReader {
         }
     }
 
-    /// The content of one message in Alertmanager's format.
-    package struct Message: Hashable, Sendable {
+    /// One message in Alertmanager's format, which is read in parts so that a large one needs little memory.
+    ///
+    /// `alerts`, `unwanted` and `refusals` describe the current part.
+    package struct Message: Sendable {
         /// The firing alerts with a wanted name, and all resolved alerts.
         package var alerts: [Alert] = []
         /// The number of firing alerts with other names.
@@ -28,10 +30,33 @@ package enum AlertReader {
         package var refusals: [Refusal] = []
         /// The number of alerts that the sender left out (`truncatedAlerts`).
         package var truncated = 0
+
+        fileprivate var unread: JSONSlice.Children
+        fileprivate var readCount = 0
+        fileprivate let groupStatus: String?
+        fileprivate let now: Instant
+
+        /// Replaces the current part with the next one, and returns whether there was one.
+        package mutating func advance(wanting isWanted: (_ name: String) -> Bool) -> Bool {
+            (self.alerts, self.unwanted, self.refusals) = ([], 0, [])
+            var bytes = 0
+            while bytes < AlertReader.partBytes, let alert = self.unread.next()?.value {
+                do {
+                    try AlertReader.read(alert, into: &self, wanting: isWanted)
+                } catch {
+                    self.refusals.append(error)
+                }
+                self.readCount += 1
+                bytes += alert.byteCount
+            }
+            return bytes > 0
+        }
     }
 
     /// The largest message in Alertmanager's format, in bytes.
     package static let messageBytes = 32 << 20
+    /// The size at which a part of a message ends.
+    private static let partBytes = 1 << 20
     package static let alertLimit = 100_000
     package static let depthLimit = 64
     package static let labelLimit = 256
@@ -45,39 +70,64 @@ package enum AlertReader {
     /// Reads a webhook message of Alertmanager or Grafana, or the bare array that Prometheus and vmalert send.
     ///
     /// Only `labels.alertname` is required. An unreadable alert does not affect the others. `now` is compared with `endsAt`.
+    ///
+    /// - Returns: The message with its first part.
     package static func alertmanager(
         _ body: [UInt8],
         at now: Instant,
         wanting isWanted: (_ name: String) -> Bool = { _ in true }
     ) throws(Refusal) -> Message {
-        // A sender that cuts an annotation in the middle of a character must not lose its alerts.
-        let json = try self.json(Array(String(decoding: body, as: UTF8.self).utf8))
-        guard let alerts = json.arrayValue ?? json["alerts"]?.arrayValue else {
+        let json: JSONSlice
+        do throws(JSONError) {
+            // This accepts invalid UTF-8: a sender that cuts an annotation in the middle of a character must not lose its alerts.
+            json = try JSONSlice(validating: body, limits: JSONLimits(bytes: self.messageBytes, depth: self.depthLimit))
+        } catch {
+            throw Refusal("cannot read the body: \(error)")
+        }
+        let fields = json.members(named: ["alerts", "status", "truncatedAlerts"])
+        guard let alerts = json.elements ?? fields["alerts"]?.elements else {
             throw Refusal("the body must be a list of alerts, or an object with such a list in 'alerts'")
         }
-        guard alerts.count <= self.alertLimit else {
-            throw Refusal("\(alerts.count) alerts in one message; \(self.alertLimit) is the limit")
+        let count = alerts.count { _ in true }
+        guard count <= self.alertLimit else {
+            throw Refusal("\(count) alerts in one message; \(self.alertLimit) is the limit")
         }
-        var message = Message()
-        message.truncated = Int(min(max(json["truncatedAlerts"]?.intValue ?? 0, 0), Int64(Int32.max)))
-        let groupStatus = json["status"]?.stringValue
-        for (index, alert) in alerts.enumerated() {
-            do throws(Refusal) {
-                let place = "alerts[\(index)]"
-                guard let name = alert["labels"]?["alertname"]?.stringValue, !name.isEmpty else {
-                    throw Refusal("\(place): the label 'alertname' is missing or empty")
-                }
-                let isFiring = try self.isFiring(alert, groupStatus: groupStatus, at: now, place)
-                if isFiring, !isWanted(name) {
-                    message.unwanted += 1
-                } else {
-                    message.alerts.append(try self.alert(alert, named: name, isFiring: isFiring, at: now, place))
-                }
-            } catch {
-                message.refusals.append(error)
+        var message = Message(unread: alerts, groupStatus: fields["status"]?.shallow.stringValue, now: now)
+        message.truncated = Int(min(max(fields["truncatedAlerts"]?.shallow.intValue ?? 0, 0), Int64(Int32.max)))
+        _ = message.advance(wanting: isWanted)
+        return message
+    }
+
+    /// Adds an alert to the current part; annotations and other fields are never decoded.
+    private static func read(
+        _ text: JSONSlice,
+        into message: inout Message,
+        wanting isWanted: (_ name: String) -> Bool
+    ) throws(Refusal) {
+        let place = "alerts[\(message.readCount)]"
+        var fields = text.members(named: ["status", "startsAt", "endsAt", "labels"])
+        var unread = fields.removeValue(forKey: "labels")?.members
+        var (labels, labelCount) = ([JSONMember](), 0)
+        while let (name, text) = unread?.next() {
+            guard case let value = text.shallow, !value.isNull else {
+                continue
+            }
+            labelCount += 1
+            if labelCount <= self.labelLimit || name == "alertname" {
+                labels.append(JSONMember(name, value))
             }
         }
-        return message
+        let alert = JSON.object(fields.map { JSONMember($0, $1.shallow) } + [JSONMember("labels", .object(labels))])
+        guard let name = alert["labels"]?["alertname"]?.stringValue, !name.isEmpty else {
+            throw Refusal("\(place): the label 'alertname' is missing or empty")
+        }
+        let isFiring = try self.isFiring(alert, groupStatus: message.groupStatus, at: message.now, place)
+        if isFiring, !isWanted(name) {
+            message.unwanted += 1
+        } else {
+            try self.check(labelCount: labelCount, place)
+            message.alerts.append(try self.alert(alert, named: name, isFiring: isFiring, at: message.now, place))
+        }
     }
 
     /// Uses the alert's `status`, then its `endsAt`, then the status of its group.
@@ -177,10 +227,14 @@ package enum AlertReader {
         return json
     }
 
-    private static func check(_ labels: [String: String], _ place: String) throws(Refusal) {
-        guard labels.count <= self.labelLimit else {
-            throw Refusal("\(place): \(labels.count) labels; \(self.labelLimit) is the limit")
+    private static func check(labelCount: Int, _ place: String) throws(Refusal) {
+        guard labelCount <= self.labelLimit else {
+            throw Refusal("\(place): \(labelCount) labels; \(self.labelLimit) is the limit")
         }
+    }
+
+    private static func check(_ labels: [String: String], _ place: String) throws(Refusal) {
+        try self.check(labelCount: labels.count, place)
         guard labels.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= self.allLabelBytes else {
             throw Refusal("\(place): the labels are longer than \(self.allLabelBytes) bytes in total")
         }

@@ -13,11 +13,20 @@ import SystemIO
 extension HTTPRoutes {
     typealias Wanted = ClusterMonitor.RoutedAlert
 
+    /// The results of one request's alerts.
+    private struct Totals {
+        var (accepted, duplicate, resolved, unmatched) = (0, 0, 0, 0)
+        /// The number of alerts that did not fit into the queue.
+        var overflow = 0
+        /// The answer after a failure of the store.
+        var failure: HTTPAnswer?
+    }
+
     /// Accepts the readable alerts of an authenticated message in Alertmanager's format.
     func takeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
         let names = Set(self.runbooks.flatMap(\.alertNames))
         let now = self.engine.clock.now + self.engine.clock.offset
-        let message: AlertReader.Message
+        var message: AlertReader.Message
         do {
             message = try AlertReader.alertmanager(request.body, at: now, wanting: names.contains)
         } catch {
@@ -26,30 +35,41 @@ extension HTTPRoutes {
         if message.truncated > 0 {
             self.truncated(message.truncated)
         }
-        let answer = await self.take(message.alerts, besides: message.unwanted, of: request)
-        guard let first = message.refusals.first else {
+        var (totals, hasValidAlerts) = (Totals(), false)
+        var (firstRefusal, refusals) = (AlertReader.Refusal?.none, 0)
+        repeat {
+            totals.unmatched += message.unwanted
+            hasValidAlerts = hasValidAlerts || !message.alerts.isEmpty
+            (firstRefusal, refusals) = (firstRefusal ?? message.refusals.first, refusals + message.refusals.count)
+            await self.take(message.alerts, of: request, adding: &totals)
+        } while totals.failure == nil && message.advance(wanting: names.contains)
+        let answer = self.answer(request, with: totals)
+        guard let firstRefusal else {
             return answer
         }
-        let more = message.refusals.count > 1 ? " (and \(message.refusals.count - 1) more)" : ""
-        let rest = message.alerts.isEmpty ? "" : "; the valid alerts were accepted"
-        let refusal = HTTPAnswer(400, "\(first.message)\(more)\(rest)\n")
-        _ = self.refused(request, refusal, alerts: message.refusals.count)
+        let more = refusals > 1 ? " (and \(refusals - 1) more)" : ""
+        let rest = hasValidAlerts ? "; the valid alerts were accepted" : ""
+        let refusal = HTTPAnswer(400, "\(firstRefusal.message)\(more)\(rest)\n")
+        _ = self.refused(request, refusal, alerts: refusals)
         // A 503 makes the sender retry, and a 400 does not.
         return answer.status == 200 ? refusal : answer
     }
 
     /// Accepts the alerts that runbooks need.
     ///
-    /// `unwanted` counts those that the reader has already dropped.
-    ///
     /// Repeats and resolutions are accepted even when the queue is full.
-    func take(_ alerts: [Alert], besides unwanted: Int = 0, of request: HTTPRequest) async -> HTTPAnswer {
+    func take(_ alerts: [Alert], of request: HTTPRequest) async -> HTTPAnswer {
+        var totals = Totals()
+        await self.take(alerts, of: request, adding: &totals)
+        return self.answer(request, with: totals)
+    }
+
+    private func take(_ alerts: [Alert], of request: HTTPRequest, adding totals: inout Totals) async {
         let runbooks = self.monitors.map(\.current.watched)
         let (routed, unmatched) = self.route(alerts.filter(\.isFiring), among: runbooks)
-        let unwatched = unwanted + unmatched
+        totals.unmatched += unmatched
         let wanted = routed.joined()
         var (taken, known, over) = (0, 0, 0)
-        self.metrics.alerts(.unwatched, unwatched)
         defer {
             self.metrics.alerts(.accepted, taken)
             self.metrics.alerts(.repeated, known)
@@ -81,9 +101,20 @@ extension HTTPRoutes {
             }
         } catch {
             let text = "the alert could not be stored: \(EngineError(describing: error).message)\n"
-            return self.refused(request, HTTPAnswer(503, text), alerts: max(1, wanted.count - taken - known))
+            totals.failure = self.refused(request, HTTPAnswer(503, text), alerts: max(1, wanted.count - taken - known))
         }
-        let overflow = wanted.count - taken - known
+        totals.accepted += taken
+        totals.duplicate += known
+        totals.resolved += over
+        totals.overflow += wanted.count - taken - known
+    }
+
+    private func answer(_ request: HTTPRequest, with totals: Totals) -> HTTPAnswer {
+        self.metrics.alerts(.unwatched, totals.unmatched)
+        if let failure = totals.failure {
+            return failure
+        }
+        let overflow = totals.overflow
         guard overflow == 0 else {
             let text =
                 "the queue of \(MonitorSettings.alertLimit) alerts is full, so \(overflow) were not accepted; "
@@ -94,8 +125,11 @@ extension HTTPRoutes {
                 alerts: overflow
             )
         }
-        let others = unwatched > 0 ? ", unmatched \(unwatched)" : ""
-        return HTTPAnswer(200, "accepted \(taken), duplicate \(known), resolved \(over)\(others)\n")
+        let others = totals.unmatched > 0 ? ", unmatched \(totals.unmatched)" : ""
+        return HTTPAnswer(
+            200,
+            "accepted \(totals.accepted), duplicate \(totals.duplicate), resolved \(totals.resolved)\(others)\n"
+        )
     }
 
     /// Splits a list into parts that fit one transaction.
