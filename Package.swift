@@ -267,10 +267,10 @@ let package = Package(
         module(
             "Runtime/ControlService",
             [
-                "AuditLog", "ControlAPI", "ControlSocket", "CurlTransfer", "Monitoring", "OIDCClient", "RootCauses",
-                "RunCore", "RunExecutor", "RunPlan", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
-                "SelfhealEngine", "SocketAPI", "SystemIO",
+                "AuditLog", "ControlAPI", "ControlSocket", "CurlTransfer", "LocalPrograms", "Monitoring", "OIDCClient",
+                "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunReports", "RunSimulator", "RunStorage",
+                "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
+                "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO",
             ]
         ),
         module(
@@ -294,7 +294,7 @@ let package = Package(
                 "SecretSources", "SystemIO",
             ]
         ),
-        module("Adapters/LocalPrograms", ["RunVocabulary", "Subprocess", "SystemPackage"]),
+        module("Adapters/LocalPrograms", ["CLinux", "RunVocabulary", "Subprocess", "SystemPackage"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
         wrapper("Adapters/SSHClient", ["CLibssh", "CLinux", "Crypto", "CryptoExtras", "RunVocabulary", "SystemIO"]),
         wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary", "SystemIO"]),

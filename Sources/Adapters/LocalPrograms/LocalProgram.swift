@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CLinux
 import Glibc
 import RunVocabulary
 import Subprocess
@@ -27,8 +28,6 @@ package struct LocalProgram: Sendable {
         package var hasStarted = true
     }
 
-    /// The most bytes of each stream.
-    private static let outputLimit = 64 << 10
     /// `F_SETPIPE_SZ`, which Glibc does not export.
     private static let setPipeSize: Int32 = 1_031
     /// The variables that a plug-in inherits.
@@ -36,6 +35,8 @@ package struct LocalProgram: Sendable {
     /// Others may hold the configuration's secrets.
     private static let harmlessVariables = ["PATH", "HOME", "LANG", "TZ"]
 
+    /// The most bytes of each stream.
+    package var outputLimit = 64 << 10
     private let words: [String]
     private let environment: Environment
 
@@ -80,22 +81,34 @@ package struct LocalProgram: Sendable {
         return try (result ?? .failure(timeout)).get()
     }
 
-    /// Returns the reading end of a pipe that already holds all of the input.
+    /// Returns the reading end of a pipe that already holds all of the input, or a file if no pipe is large enough.
     ///
     /// Writing later would raise SIGPIPE if the program exits without reading.
     private static func pipe(holding input: [UInt8]) throws -> FileDescriptor {
         let (reading, writing) = try FileDescriptor.pipe(options: .closeOnExec)
         defer { try? writing.close() }
-        // Input that does not fit is an error, and must not block.
+        // Input that does not fit must not block.
         _ = fcntl(writing.rawValue, F_SETFL, O_NONBLOCK)
         _ = fcntl(writing.rawValue, Self.setPipeSize, Int32(clamping: input.count))
         do {
             try writing.writeAll(input)
         } catch {
             try? reading.close()
-            throw error
+            return try self.memoryFile(holding: input)
         }
         return reading
+    }
+
+    private static func memoryFile(holding input: [UInt8]) throws -> FileDescriptor {
+        let file = FileDescriptor(rawValue: clinux_memory_file("input"))
+        do {
+            // Writing at an offset leaves the position at the start.
+            try file.writeAll(toAbsoluteOffset: 0, input)
+        } catch {
+            try? file.close()
+            throw error
+        }
+        return file
     }
 
     private func execute(_ input: [UInt8], in processes: ProcessGroup) async -> Result<Output, Failure> {
@@ -112,8 +125,8 @@ package struct LocalProgram: Sendable {
                 environment: self.environment,
                 platformOptions: options,
                 input: .fileDescriptor(pipe, closeAfterSpawningProcess: false),
-                output: .bytes(limit: Self.outputLimit),
-                error: .bytes(limit: Self.outputLimit)
+                output: .bytes(limit: self.outputLimit),
+                error: .bytes(limit: self.outputLimit)
             ) { execution in
                 processes.leader.store(execution.processIdentifier.value, ordering: .sequentiallyConsistent)
             }
@@ -124,7 +137,7 @@ package struct LocalProgram: Sendable {
             case .signaled(let signal): return .failure(Failure(message: "was killed by signal \(signal)"))
             }
         } catch let error as SubprocessError where error.code == .outputLimitExceeded {
-            return .failure(Failure(message: "printed more than \(Self.outputLimit >> 10) KiB"))
+            return .failure(Failure(message: "printed more than \(self.outputLimit >> 10) KiB"))
         } catch let error as SubprocessError where [.executableNotFound, .spawnFailed].contains(error.code) {
             return .failure(
                 Failure(message: "cannot be started; check its path and that it is executable", hasStarted: false)

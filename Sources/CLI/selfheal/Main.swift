@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlService
 import ExternalSources
 
 /// Parses the command line, and exits with Selfheal's exit statuses instead of the parser's.
@@ -9,6 +10,9 @@ import ExternalSources
 enum Main {
     static func main() async {
         let words = Array(CommandLine.arguments.dropFirst())
+        if words == [AnalysisProcess.argument] {
+            AnalysisProcess.main()
+        }
         if let complaint = UnknownCommand.message(words) {
             Terminal.printMessage(complaint)
             Selfheal.exit(withError: ExitCode.askedWrongly)

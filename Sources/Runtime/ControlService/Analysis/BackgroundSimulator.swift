@@ -17,6 +17,7 @@ actor BackgroundSimulator {
     ///
     /// The simulator limits the events of each seed.
     private static let timeLimit = Duration.seconds(5)
+    private static let processTimeLimit = Duration.seconds(60)
     private static let buckets = 16
     private static let pathLimit = 10
 
@@ -25,7 +26,8 @@ actor BackgroundSimulator {
     func simulate(
         _ input: AnalysisInput,
         _ options: SimulationOptions,
-        down: Set<String>
+        down: Set<String>,
+        memoryBytes: Int
     ) async throws(ControlFailure) -> SimulationSummary {
         let runs = options.runs ?? Self.usualRuns
         guard (1...Self.runLimit).contains(runs) else {
@@ -42,21 +44,28 @@ actor BackgroundSimulator {
         }
         self.isBusy = true
         defer { self.isBusy = false }
-        return try await IdleThread.run(name: "simulator") {
-            let given = options.parameters ?? [:]
-            if let text = options.scenario {
-                return Self.summary(of: input.plan, in: text, given: given, runs: runs)
-            }
-            let scenario = DefaultScenario(input)
-            let present = scenario.names.filter(down.contains)
-            let killed = present.isEmpty ? Self.failure(for: input.plan, in: scenario, given: given) : present
-            return Self.summary(of: input.plan, in: scenario.text(killing: killed), given: given, runs: runs).map {
-                summary in
-                var summary = summary
-                summary.assumptions += DefaultScenario.assumptions(killing: killed, areDown: !present.isEmpty)
-                return summary
-            }
-        }.get()
+        let job = AnalysisProcess.Job.simulate(input, options, down: down.sorted())
+        return try await AnalysisProcess.run(job, memoryBytes: memoryBytes, within: Self.processTimeLimit)
+    }
+
+    /// Simulates a request that has been checked; it runs in an ``AnalysisProcess``.
+    static func summary(
+        of input: AnalysisInput,
+        _ options: SimulationOptions,
+        down: Set<String>
+    ) -> Result<SimulationSummary, ControlFailure> {
+        let (given, runs) = (options.parameters ?? [:], options.runs ?? self.usualRuns)
+        if let text = options.scenario {
+            return self.summary(of: input.plan, in: text, given: given, runs: runs)
+        }
+        let scenario = DefaultScenario(input)
+        let present = scenario.names.filter(down.contains)
+        let killed = present.isEmpty ? self.failure(for: input.plan, in: scenario, given: given) : present
+        return self.summary(of: input.plan, in: scenario.text(killing: killed), given: given, runs: runs).map {
+            var summary = $0
+            summary.assumptions += DefaultScenario.assumptions(killing: killed, areDown: !present.isEmpty)
+            return summary
+        }
     }
 
     /// Returns the first failure in which the runbook finds something to do, whatever its outcome.

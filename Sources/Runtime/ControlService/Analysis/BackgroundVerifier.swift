@@ -11,6 +11,8 @@ import RunVocabulary
 actor BackgroundVerifier {
     private static let stateLimit = 600_000
     private static let timeLimit = Duration.seconds(180)
+    /// The time beyond the search's own limit after which its process is killed.
+    private static let grace = Duration.seconds(30)
     /// The number of cached reports, of which the oldest is dropped first.
     private static let cacheLimit = 64
     /// The number of waiting requests.
@@ -22,14 +24,15 @@ actor BackgroundVerifier {
     /// The first element is being verified.
     private var queue: [AnalysisInput] = []
 
-    func report(on input: AnalysisInput) -> PropertyReport {
+    /// `memoryBytes` is asked before each verification starts.
+    func report(on input: AnalysisInput, memoryBytes: @escaping @Sendable () -> Int) -> PropertyReport {
         if let known = self.cache.first(where: { $0.input == input }) {
             return known.report
         }
         if !self.queue.contains(input), self.queue.count < Self.queueLimit {
             self.queue.append(input)
             if self.queue.count == 1 {
-                Task { await self.work() }
+                Task { await self.work(memoryBytes) }
             }
         }
         return Self.unchecked(input.plan, isPending: true, "The verifier has not finished yet.")
@@ -39,14 +42,15 @@ actor BackgroundVerifier {
         self.cache = []
     }
 
-    private func work() async {
+    private func work(_ memoryBytes: @Sendable () -> Int) async {
         while let input = self.queue.first {
-            let report =
-                switch await IdleThread.run(name: "verifier", { Self.verify(input) }) {
-                case .success(let report): report
-                case .failure(let failure):
-                    Self.unchecked(input.plan, isPending: false, "Not checked: \(failure.text).")
-                }
+            let report: PropertyReport
+            do {
+                let limit = Self.timeLimit + Self.grace
+                report = try await AnalysisProcess.run(.verify(input), memoryBytes: memoryBytes(), within: limit)
+            } catch {
+                report = Self.unchecked(input.plan, isPending: false, "Not checked: \(error.text).")
+            }
             self.cache = self.cache.suffix(Self.cacheLimit - 1) + [(input, report)]
             self.queue.removeFirst()
         }
@@ -60,8 +64,11 @@ actor BackgroundVerifier {
         )
     }
 
-    /// Verifies as `selfheal verify --config` does, with every parameter fixed.
-    private static func verify(_ input: AnalysisInput) -> Result<PropertyReport, ControlFailure> {
+    /// Verifies as `selfheal verify --config` does, with every parameter fixed; it runs in an ``AnalysisProcess``.
+    static func verify(
+        _ input: AnalysisInput,
+        while hasMemory: @escaping @Sendable () -> Bool
+    ) -> Result<PropertyReport, ControlFailure> {
         let plan = input.plan
         var assumptions = Assumptions(plan.assumptions)
         assumptions.isConfigured = true
@@ -91,7 +98,8 @@ actor BackgroundVerifier {
             return .failure(ControlFailure(.invalid, error.message))
         }
         let deadline = ContinuousClock.now + self.timeLimit
-        let report = VerificationReport(verification, verification.explore(while: { ContinuousClock.now < deadline }))
+        let exploration = verification.explore(while: { ContinuousClock.now < deadline && hasMemory() })
+        let report = VerificationReport(verification, exploration)
         return .success(
             PropertyReport(isPending: false, note: self.bounds(of: report), properties: report.items.map(self.verdict))
         )

@@ -36,7 +36,7 @@ extension ControlService {
     ) async throws(ControlFailure) -> PropertyReport {
         var input = try await self.input(of: subject, as: principal)
         input.plan = input.plan.withoutEntryGate
-        return await self.verifier.report(on: input)
+        return await self.verifier.report(on: input) { self.analysisMemoryBytes }
     }
 
     package func simulate(
@@ -51,7 +51,12 @@ extension ControlService {
         let nodes =
             principal.may(.read, on: Self.nodesResource, in: .anyCluster) ? try await self.nodes(as: principal) : []
         let down = Set(nodes.filter { $0.health == "down" }.map(\.name))
-        return try await self.simulator.simulate(self.input(of: subject, as: principal), options, down: down)
+        let input = try await self.input(of: subject, as: principal)
+        return try await self.simulator.simulate(input, options, down: down, memoryBytes: self.analysisMemoryBytes)
+    }
+
+    private var analysisMemoryBytes: Int {
+        AnalysisProcess.memoryBytes(daemonLimit: self.configuration.memoryLimitBytes)
     }
 
     /// Returns the plan alone, for which a runbook needs no cluster or parameters.

@@ -19,6 +19,12 @@ package struct ProcessUsage: Sendable {
         return (pages.flatMap { Int($0) } ?? 0) * sysconf(Int32(_SC_PAGESIZE))
     }
 
+    /// The resident memory without the pages of files, such as the program itself, or 0 if it cannot be read.
+    package var allocatedBytes: Int {
+        let pages = Self.text(of: "\(self.directory)/statm").split(separator: " ").prefix(3).compactMap { Int($0) }
+        return pages.count == 3 ? (pages[1] - pages[2]) * sysconf(Int32(_SC_PAGESIZE)) : 0
+    }
+
     /// A table of the CPU time of the live threads by name, and of the whole process.
     package var cpuTable: String {
         var groups: [String: (threads: Int, ticks: Int)] = [:]
