@@ -307,4 +307,21 @@ import Testing
                 == true
         )
     }
+
+    @Test func `a stored change is found among runs that cannot change a target`() async throws {
+        let fixture = Fixture()
+        let engine = try Engine.open(fixture.configuration)
+        let binding = try Self.binding()
+        try await engine.create(binding, source: "")
+        let events = try await self.drive(binding, BlastRadiusLimits(perRun: 1)).events
+        try await StoreLog(store: engine.store).append(events, to: binding.run, from: 1, update: nil)
+        for name in ["local-1", "local-2"] {
+            var local = try PlanFixture.binding(Fixture.here)
+            local.run = RunID(name)
+            try await engine.create(local, source: "")
+        }
+        let changes = try await engine.store.lastChanges(within: .minutes(10), before: Instant(milliseconds: 61_000))
+        #expect(changes == ["n1": Instant(milliseconds: 1_000)])
+        await engine.close()
+    }
 }

@@ -22,12 +22,15 @@ extension Engine {
         try await self.freezes.current()
     }
 
-    /// Returns the triggered and manual runs that the store lists, newest first.
+    /// Returns the triggered and manual runs that a monitor remembers, newest first.
     ///
     /// `plans` supply the subjects of alert-triggered runs.
     package func knownRuns(of plans: [Plan], in scope: MonitorScope = .main) async throws -> [KnownRun] {
-        let alerts = try await self.answeredAlerts(of: plans, in: scope)
-        var runs = try await self.runs(self.store.runs(.latest(JournalLimits.runsPerListing)), of: scope)
+        let summaries = try await self.runs(self.store.runs(.latest(JournalLimits.runsPerListing)), of: scope)
+            .prefix(MonitorMachine.runLimit)
+        let alerts = try await self.answeredAlerts(of: plans, startingRuns: Set(summaries.map(\.id)), in: scope)
+        var runs =
+            summaries
             .map { summary in
                 let isOver = summary.outcome != nil || summary.state == RunState.stopped.rawValue
                 var run = KnownRun(

@@ -17,7 +17,7 @@ package import RunVocabulary
 /// effects. Runs and freezes must survive a restart, so they are kept in the store.
 package struct MonitorMachine: Hashable, Sendable {
     /// The maximum number of runs to remember, which is far more than any limit needs.
-    static let runLimit = 1_000
+    package static let runLimit = 1_000
 
     private(set) var settings: MonitorSettings
     private(set) var inventory: Inventory

@@ -43,15 +43,34 @@ extension [BegunChange] {
     }
 }
 
+extension Plan {
+    /// Whether one of its steps, including those that undo or are called, changes a node or sends a changing request.
+    fileprivate var canChangeTarget: Bool {
+        self.states.contains { _, state in
+            if case .run(let command) = state.action, command.targets == nil {
+                return false
+            }
+            return state.action.acting?.effect.isMutating ?? false
+        }
+    }
+}
+
 extension Store {
     /// The time of each target's last change, from the journals of the runs that were active within the window.
     package func lastChanges(within window: Milliseconds, before now: Instant) async throws -> [NodeName: Instant] {
         let since = now.milliseconds - window.count
         var changes: [NodeName: Instant] = [:]
-        for summary in try await self.runs(.latest(JournalLimits.runsPerListing)) where summary.updatedAt >= since {
+        // Replaying is slow, so the runs of a plan that cannot change a target are skipped unread.
+        var harmlessPlans: Set<String> = []
+        for summary in try await self.runs(.latest(JournalLimits.runsPerListing))
+        where summary.updatedAt >= since && !harmlessPlans.contains(summary.planDigest) {
             let run = RunID(summary.id)
             do {
                 let binding = try await self.binding(of: run)
+                guard binding.plan.canChangeTarget else {
+                    harmlessPlans.insert(summary.planDigest)
+                    continue
+                }
                 let recorded = binding.changes(in: try await self.events(of: run))
                 changes.merge(recorded.lastChanges(in: binding.inventory)) { max($0, $1) }
             } catch  where error.indicatesCorruption {

@@ -119,11 +119,12 @@ extension Engine {
     /// derive from it.
     func answeredAlerts(
         of plans: [Plan],
+        startingRuns runs: Set<String>,
         in scope: MonitorScope
     ) async throws -> [String: (subject: String, began: String, concern: String?)] {
         let inventory = self.configuration.seen(by: scope).inventory
         let nodes = plans.map { NodeParameters(of: $0, in: inventory) }
-        return try await self.store.alertsOfRuns().mapValues { row in
+        return try await self.store.alertsOfRuns().filter { runs.contains($0.key) }.mapValues { row in
             guard let alert = Alert(stored: row),
                 let index = plans.firstIndex(where: { scope.stored($0.runbook) == row.runbook }),
                 let trigger = plans[index].alerts?.first(where: alert.fits)
