@@ -39,4 +39,18 @@ import Testing
             "\(wrong)"
         )
     }
+
+    @Test func `the audit log counts by its own retention, and with an open console`() async throws {
+        var sizes: [(audit: Double, disk: Double)] = []
+        for more in [
+            "security: { audit: { enabled: false } }", "security: { audit: { retention_days: 30 } }", "",
+            "http: { listen: '127.0.0.1:9480' }",
+        ] {
+            let text = "cluster: { kafka_brokers: [{ host: a }] }\nretention: { runs: 17 }\n\(more)"
+            let values = try await Self.estimate(text).values
+            sizes.append((Double("\(values["audit_mb"] ?? "")") ?? -1, Double("\(values["disk_mb"] ?? "")") ?? -1))
+        }
+        #expect(sizes.map { Int($0.audit) } == [0, 11, 43, 54])
+        #expect(sizes.allSatisfy { abs($0.disk - $0.audit - sizes[0].disk) < 0.001 }, "\(sizes)")
+    }
 }

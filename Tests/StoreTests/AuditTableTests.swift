@@ -69,6 +69,37 @@ import Testing
         #expect(try await reader.setting("through") == "1")
     }
 
+    @Test(arguments: Backend.all)
+    func `new audit records use the space of pruned ones, and the log stays append-only`(
+        on backend: Backend
+    ) async throws {
+        let place = try await StorePlace(backend)
+        let row = AuditRow(at: 1, hash: String(repeating: "h", count: 44), body: String(repeating: "b", count: 300))
+        func size(after change: (any QueuedStore, _ page: Int64) async throws -> Void) async throws -> Int {
+            let store = try await place.open()
+            for page in Int64(0)..<10 {
+                try await change(store, page)
+            }
+            await store.close()
+            return try await place.auditBytesAfterVacuum()
+        }
+        let empty = try await size { _, _ in }
+        let filled = try await size { store, _ in try await store.appendAudit(Array(repeating: row, count: 500)) }
+        _ = try await size { store, page in
+            let setting = StoreSetting(key: "through", value: "\(page)")
+            try await store.pruneAudit((page * 500 + 1)...(page * 500 + 500), recording: row, with: setting)
+        }
+        let refilled = try await size { store, _ in try await store.appendAudit(Array(repeating: row, count: 500)) }
+        #expect(refilled - filled < (filled - empty) / 2, "\(empty), \(filled), \(refilled)")
+        if backend == .sqlite {
+            // This fails unless pruning has restored the trigger.
+            try await place.execute("DROP TRIGGER audit_no_delete")
+        }
+        let reader = try await place.open(.readOnly)
+        let expected = (Int64(4_501)...5_000).map { AuditRow(number: $0, at: 1, hash: row.hash, body: nil) }
+        #expect(try await reader.auditRows(.after(4_500)) == expected)
+    }
+
     @Test func `a store of schema 3 is read as it is, and migrated by an engine`() async throws {
         let place = TemporaryStore()
         let first = try place.open()

@@ -48,8 +48,8 @@ struct SharedServer {
     }
 
     /// Runs a statement outside a transaction.
-    func execute(_ sql: String) async throws {
-        let host = try PostgresURL(Secret(self.url("postgres"))).hosts[0].options
+    func execute(_ sql: String, in database: String = "postgres") async throws {
+        let host = try PostgresURL(Secret(self.url(database))).hosts[0].options
         let connection = try await PostgresConnection.open(host, by: .now + .seconds(180))
         _ = try await connection.query(sql, rowLimit: 100, by: .now + .seconds(180))
     }
@@ -103,6 +103,17 @@ final class StorePlace: Sendable {
         }
         let renamed = sql.replacing("UPDATE ", with: "UPDATE selfheal_").replacing("FROM ", with: "FROM selfheal_")
         try await database.transaction(renamed.split(separator: ";").map { (String($0), []) })
+    }
+
+    /// Returns the size of the SQLite file, or that of the audit table after what PostgreSQL's autovacuum does.
+    func auditBytesAfterVacuum() async throws -> Int {
+        guard let database = self.database else {
+            return try Data(contentsOf: URL(filePath: self.local.database)).count
+        }
+        let name = try await database.query("SELECT current_database() AS name").first?["name"] ?? ""
+        try await SharedServer.shared.value.execute("VACUUM selfheal_audit", in: name)
+        let rows = try await database.query("SELECT pg_table_size('selfheal_audit') AS size")
+        return Int(rows.first?["size"] ?? "") ?? 0
     }
 
     func source() async throws -> any CopySource {

@@ -166,4 +166,26 @@ import Testing
         let resumed = try await Self.export(of: site).records.compactMap { $0["kind"]?.stringValue }
         #expect(resumed == expected)
     }
+
+    @Test func `repeated reads are counted until the daemon stops, and changes and refusals are not`() async throws {
+        let site = try Site(Self.sections(audit: "{}"))
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (lin, vic) = (try await site.signIn("lin"), try await site.token(for: "vic"))
+        for _ in 0..<3 {
+            #expect(try await site.page("/", as: lin).status == 200)
+            #expect(try await site.call("/me", as: vic).status == 200)
+            #expect(try await site.call("/audit", as: vic).status == 403)
+            #expect(try await site.project.run("why").status == 0)
+            #expect(try await site.project.run("debug", "--reset").status == 0)
+        }
+        daemon.signal(SIGTERM)
+        _ = try await daemon.end()
+        let details = try await Self.export(of: site).records.compactMap { $0["details"] }
+        func counts(_ operation: JSON) -> [String] {
+            details.filter { $0["operation"] == operation }.map { $0["count"]?.stringValue ?? "-" }
+        }
+        #expect(["GET /", "GET /api/v1/me", "why"].map(counts) == [["-", "2"], ["-", "2"], ["-", "2"]])
+        #expect(["GET /api/v1/audit", "debug change"].map(counts) == [["-", "-", "-"], ["-", "-", "-"]])
+    }
 }

@@ -14,6 +14,12 @@ import Synchronization
 ///
 /// It listens on the store's unix socket, and the daemon also offers it over HTTP and to Slack.
 package final class ControlService: Sendable {
+    /// The parts that only a daemon has; a closure directly in a `Mutex` would gain a thunk with each access.
+    struct Hooks {
+        var logReader: LogReader?
+        var debugResponder: DebugResponder?
+    }
+
     package static let socketName = "control.sock"
 
     package let engine: Engine
@@ -27,9 +33,7 @@ package final class ControlService: Sendable {
     let votes = RunTurns()
     let verifier = BackgroundVerifier()
     let simulator = BackgroundSimulator()
-    /// The log reader, if the process keeps a log.
-    let logReader: Mutex<LogReader?> = Mutex(nil)
-    let debugResponder: Mutex<DebugResponder?> = Mutex(nil)
+    let hooks = Mutex(Hooks())
     private let server: Mutex<ControlServer?> = Mutex(nil)
 
     /// Starts listening on the socket of an engine's store; ``close()`` then closes the engine too.
@@ -84,6 +88,7 @@ package final class ControlService: Sendable {
     package func close() async {
         // The server waits for pending replies, so the operator whose request ended the run still gets one.
         await self.server.withLock { $0.take() }?.stop()
+        await self.accessLog.storeCounts(at: self.accessLog.trail.now, isStopping: true)
         await self.engine.close()
     }
 

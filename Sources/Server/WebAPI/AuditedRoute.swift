@@ -30,6 +30,7 @@ extension AccessRecorder {
         var access = AccessRecord(principal: nil, operation: "\(request.method) \(route)")
         (access.path, access.address) = (request.path, request.client.address)
         access.run = request.parameters["run"]
+        access.isRead = request.method == "GET"
         return await self.recording(access) { access in
             let answer = await respond(request, &access)
             access.status = answer.status

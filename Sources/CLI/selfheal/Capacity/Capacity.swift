@@ -49,7 +49,7 @@ struct Capacity: ParsableCommand {
         case .json:
             let inputs: JSON = [
                 "nodes": .int(Int64(workload.nodes)), "probes_per_second": .double(rate),
-                "stored_runs": .int(Int64(workload.storedRuns)),
+                "stored_runs": .int(Int64(workload.storedRuns)), "audit_mb": .double(estimate.auditMegabytes),
                 "unmeasured_probes": .array(estimate.unmeasured.map { .string($0) }),
                 "insufficient": .array(short.map { .string($0) }),
             ]
@@ -68,8 +68,9 @@ struct Capacity: ParsableCommand {
                     "\(row.name):\(String(repeating: " ", count: 7 - row.name.count))\(Self.text(row.needed)) \(row.unit)\(verdict ?? "")"
                 )
             }
+            Terminal.output("\nThe audit log takes \(Self.text(estimate.auditMegabytes)) MB of the disk.")
             Terminal.output(
-                "\nThese are averages while monitoring. Provide twice as much, and one\ncore for starts, reloads and runs."
+                "These are averages while monitoring. Provide twice as much, and one\ncore for starts, reloads and runs."
             )
             if !estimate.unmeasured.isEmpty {
                 Terminal.output(
@@ -94,7 +95,19 @@ struct Capacity: ParsableCommand {
         let days = retention.age.map { Double($0.count) / 86_400_000 } ?? Self.daysWithoutRetention
         workload.storedRuns = min(Int(self.runsPerDay * days), retention.runs ?? .max)
         workload.logBytes = log.file == nil ? nil : log.limitBytes.map { $0 * (log.backups + 1) }
+        workload.audit = self.audit(configuration.audit, hasServer: configuration.http != nil)
         return workload
+    }
+
+    private func audit(_ settings: AuditSettings, hasServer: Bool) -> CapacityEstimate.Audit? {
+        guard settings.isEnabled else {
+            return nil
+        }
+        return CapacityEstimate.Audit(
+            runsPerDay: self.runsPerDay,
+            retentionDays: Double(settings.retentionDays),
+            hasConsole: hasServer && settings.logsAllAccess
+        )
     }
 
     /// An assessment has no monitoring settings, so the defaults apply.
@@ -105,7 +118,8 @@ struct Capacity: ParsableCommand {
             probeRates: [
                 "socket": Double(assessment.brokers) * rate, "zookeeper": Double(assessment.zookeepers) * rate,
             ].filter { $0.value > 0 },
-            storedRuns: Int(self.runsPerDay * Self.daysWithoutRetention)
+            storedRuns: Int(self.runsPerDay * Self.daysWithoutRetention),
+            audit: self.audit(AuditSettings(), hasServer: false)
         )
     }
 

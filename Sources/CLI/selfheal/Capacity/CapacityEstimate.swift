@@ -11,6 +11,16 @@ struct CapacityEstimate {
         var storedRuns = 0
         /// `nil` if no log file is written, or if it has no limit.
         var logBytes: Int?
+        /// `nil` if the audit log is off.
+        var audit: Audit?
+    }
+
+    /// The sources of audit records.
+    struct Audit {
+        var runsPerDay: Double
+        var retentionDays: Double
+        /// Whether one console is open all the time, and its reads are recorded.
+        var hasConsole = false
     }
 
     private static let idleCores = 0.002
@@ -23,12 +33,20 @@ struct CapacityEstimate {
     private static let nodeMegabytes = 0.005
     private static let emptyStoreMegabytes = 0.13
     private static let storedNodeMegabytes = 0.000_26
-    /// A run of 20 commands without output.
-    private static let runMegabytes = 0.029
+    /// A run of 20 commands without output, and its audit records.
+    private static let runMegabytes = 0.017
+    private static let auditedRunMegabytes = 0.012
+    /// A day of hourly records for a page and its event stream, with their checkpoints.
+    private static let consoleDayMegabytes = 0.028
+    /// The part of a record that pruning keeps.
+    private static let prunedShare = 0.2
+    private static let daysPerYear = 365.0
 
     let cores: Double
     let memoryMegabytes: Double
     let diskMegabytes: Double
+    /// The audit log's part of the disk, after a year or after its retention if that is longer.
+    let auditMegabytes: Double
     /// The kinds of probe whose cost was not measured, and was taken from a similar kind.
     let unmeasured: [String]
 
@@ -41,10 +59,16 @@ struct CapacityEstimate {
             return sum + probes.value * (Self.probeSeconds[probes.key] ?? Self.probeSeconds[similar] ?? 0)
         }
         self.memoryMegabytes = Self.baseMegabytes + nodes * Self.nodeMegabytes
+        self.auditMegabytes = workload.audit.map(Self.megabytes) ?? 0
         self.diskMegabytes =
             Self.emptyStoreMegabytes + nodes * Self.storedNodeMegabytes + Double(workload.storedRuns)
             * Self.runMegabytes
-            + Double(workload.logBytes ?? 0) / 1_048_576
+            + Double(workload.logBytes ?? 0) / 1_048_576 + self.auditMegabytes
         self.unmeasured = workload.probeRates.keys.filter { Self.probeSeconds[$0] == nil }.sorted()
+    }
+
+    private static func megabytes(of audit: Audit) -> Double {
+        let daily = audit.runsPerDay * self.auditedRunMegabytes + (audit.hasConsole ? self.consoleDayMegabytes : 0)
+        return daily * (audit.retentionDays + max(self.daysPerYear - audit.retentionDays, 0) * self.prunedShare)
     }
 }

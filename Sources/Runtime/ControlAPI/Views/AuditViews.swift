@@ -16,6 +16,8 @@ package struct AccessRecord: Sendable {
     package var status: Int?
     /// The reason for a refusal, or `nil` if the request succeeded.
     package var refusal: String?
+    /// Whether the request changes nothing, so that its repeats may share one record.
+    package var isRead = false
 
     package init(principal: Principal?, operation: String, status: Int? = nil, refusal: String? = nil) {
         self.principal = principal

@@ -55,6 +55,42 @@ final class AccessLog: AccessRecorder {
         }
     }
 
+    /// The fields of an authenticated request's record.
+    private struct Entry: Hashable {
+        let actor: String
+        let credential: String
+        let operation: String
+        let path: String?
+        let run: String?
+        let address: String?
+        let status: Int?
+        let refusal: String?
+
+        func event(at now: Instant, repeats: Repeats? = nil) -> AuditEvent {
+            AuditEvent(
+                self.refusal == nil ? .accessGranted : .accessRefused,
+                at: now,
+                by: self.actor,
+                run: self.run,
+                [
+                    "operation": self.operation, "path": self.path, "via": self.credential, "address": self.address,
+                    "status": self.status.map { "\($0)" }, "reason": self.refusal,
+                    "count": repeats.map { "\($0.count)" }, "since": repeats.map { "\($0.since.milliseconds)" },
+                ]
+            )
+        }
+    }
+
+    /// The repeats of a read since its last record.
+    private struct Repeats {
+        let since: Instant
+        var count = 0
+    }
+
+    /// The time between the records of repeated reads, all of which are written together.
+    private static let readPeriod = Milliseconds.minutes(60)
+    /// The number of different reads whose repeats are counted; each further one gets its own record.
+    private static let readLimit = 1_000
     /// The number of one remote person's refusals between two summaries that get their own record.
     private static let refusalLimit = 30
 
@@ -63,9 +99,12 @@ final class AccessLog: AccessRecorder {
     private let anonymous = Mutex(Summary())
     /// The refusals of each remote person since the last summary, with those beyond the limit.
     private let refusals = Mutex<[PersonName: (count: Int, excess: Summary)]>([:])
+    /// The reads that have a recent record, and the start of the present period.
+    private let reads: Mutex<(repeats: [Entry: Repeats], since: Instant)>
 
     init(_ trail: AuditTrail) {
         self.trail = trail
+        self.reads = Mutex(([:], trail.now))
     }
 
     func record(_ access: AccessRecord) async {
@@ -79,18 +118,32 @@ final class AccessLog: AccessRecorder {
         guard self.wants(access), !self.summarizes(access, of: principal) else {
             return
         }
-        await self.trail.record(
-            AuditEvent(
-                access.refusal == nil ? .accessGranted : .accessRefused,
-                at: self.trail.now,
-                by: principal.name.text,
-                run: access.run.map { String($0.prefix(JournalLimits.identifierBytes)) },
-                [
-                    "operation": access.operation, "path": access.path, "via": credential, "address": access.address,
-                    "status": access.status.map { "\($0)" }, "reason": access.refusal,
-                ]
-            )
+        let entry = Entry(
+            actor: principal.name.text,
+            credential: credential,
+            operation: access.operation,
+            path: access.path,
+            run: access.run.map { String($0.prefix(JournalLimits.identifierBytes)) },
+            address: access.address,
+            status: access.status,
+            refusal: access.refusal
         )
+        let now = self.trail.now
+        if !access.isRead || access.refusal != nil || !self.countsRepeat(of: entry, at: now) {
+            await self.trail.record([entry.event(at: now)])
+        }
+    }
+
+    /// Counts a read if an equal one has a recent record, and returns whether it did.
+    private func countsRepeat(of entry: Entry, at now: Instant) -> Bool {
+        self.reads.withLock { reads in
+            guard reads.repeats[entry] != nil else {
+                reads.repeats[entry] = reads.repeats.count < Self.readLimit ? Repeats(since: now) : nil
+                return false
+            }
+            reads.repeats[entry]?.count += 1
+            return true
+        }
     }
 
     /// Counts a remote person's refusal, and returns whether it is left to the next summary.
@@ -118,12 +171,23 @@ final class AccessLog: AccessRecorder {
     }
 
     var hasCounts: Bool {
-        !self.anonymous.withLock(\.isEmpty) || self.refusals.withLock { $0.values.contains { !$0.excess.isEmpty } }
+        self.reads.withLock { $0.repeats.values.contains { $0.count > 0 } } || !self.anonymous.withLock(\.isEmpty)
+            || self.refusals.withLock { $0.values.contains { !$0.excess.isEmpty } }
     }
 
     /// Stores one record for the unauthenticated requests, and one for each person with too many refusals.
-    func storeCounts() async {
-        let now = self.trail.now
+    ///
+    /// At the end of a period, or if the process `isStopping`, it also stores one for each repeated read.
+    func storeCounts(at now: Instant, isStopping: Bool = false) async {
+        let repeated: [AuditEvent] = self.reads.withLock { reads in
+            guard isStopping || now.elapsed(since: reads.since) >= Self.readPeriod else {
+                return []
+            }
+            // A read that was not repeated is forgotten, so its next occurrence is recorded at once.
+            let active = reads.repeats.filter { $0.value.count > 0 }
+            reads = (active.mapValues { _ in Repeats(since: now) }, now)
+            return active.map { $0.event(at: now, repeats: $1) }
+        }
         let anonymous = self.anonymous.withLock { summary in
             defer { summary = Summary() }
             return summary.event(.accessAnonymous, at: now, by: "anonymous")
@@ -132,9 +196,7 @@ final class AccessLog: AccessRecorder {
             defer { refusals = [:] }
             return refusals.map { $1.excess.event(.accessRefused, at: now, by: $0.text) }
         }
-        for case let event? in [anonymous] + refused {
-            await self.trail.record(event)
-        }
+        await self.trail.record(([anonymous] + refused).compactMap { $0 } + repeated)
     }
 
     private func wants(_ access: AccessRecord) -> Bool {

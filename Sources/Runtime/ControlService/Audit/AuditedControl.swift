@@ -90,7 +90,7 @@ extension AccessLog {
         _ perform: () async throws -> ControlResult
     ) async throws -> ControlResult {
         var access = AccessRecord(principal: principal, operation: request.operation)
-        access.run = request.auditedRun
+        (access.run, access.isRead) = (request.auditedRun, request.isRead)
         return try await self.recording(access) { _ in
             do {
                 return try await perform()
@@ -105,6 +105,8 @@ extension AccessLog {
 protocol AuditedRequest {
     var operation: String { get }
     var auditedRun: String? { get }
+    /// Whether it changes nothing.
+    var isRead: Bool { get }
 }
 
 extension OperatorRequest: AuditedRequest {
@@ -119,6 +121,7 @@ extension OperatorRequest: AuditedRequest {
     }
 
     var auditedRun: String? { self.run }
+    var isRead: Bool { if case .question = self { true } else { false } }
 }
 
 extension DaemonRequest: AuditedRequest {
@@ -129,6 +132,13 @@ extension DaemonRequest: AuditedRequest {
         case .why: "why"
         case .debug(.status), .debug(.health), .debug(.metrics): "debug"
         case .debug(.change), .debug(.reset): "debug change"
+        }
+    }
+
+    var isRead: Bool {
+        switch self {
+        case .why, .debug(.status), .debug(.metrics): true
+        case .freeze, .unfreeze, .unfreezeCluster, .debug(.change), .debug(.reset): false
         }
     }
 
@@ -145,5 +155,6 @@ extension CredentialRequest: AuditedRequest {
         }
     }
 
+    var isRead: Bool { self == .listTokens }
     var auditedRun: String? { nil }
 }

@@ -5,6 +5,7 @@ package import ControlAPI
 import RunPlan
 import RunVocabulary
 import SelfhealEngine
+import SystemIO
 
 /// Records accesses, and searches the audit log.
 extension ControlService {
@@ -24,9 +25,9 @@ extension ControlService {
         self.accessLog.count(anonymous: access)
     }
 
-    /// Stores the records of the requests that have only been counted.
+    /// Stores the records of the requests that have only been counted, as far as they are due.
     package func storeAccessCounts() async {
-        await self.accessLog.storeCounts()
+        await self.accessLog.storeCounts(at: self.engine.clock.now)
     }
 
     /// Stores the counted requests, checkpoints the store, and calls `completion` with the failure, if any.
@@ -35,7 +36,7 @@ extension ControlService {
             return self.engine.checkpoint(then: completion)
         }
         Task {
-            await self.accessLog.storeCounts()
+            await self.accessLog.storeCounts(at: self.engine.clock.now, isStopping: true)
             self.engine.checkpoint(then: completion)
         }
     }

@@ -77,7 +77,7 @@ extension ControlService: ControlAPI {
 
     package func log(_ request: LogRequest, as principal: Principal) throws(ControlFailure) -> AsyncStream<String> {
         try principal.require(.read, on: Permission.everything)
-        guard let reader = self.logReader.withLock({ $0 }) else {
+        guard let reader = self.hooks.withLock({ $0.logReader }) else {
             throw ControlFailure(
                 .noDaemon,
                 "the running engine is not a daemon and has no log; use 'selfheal show' to see its runs"
@@ -94,6 +94,6 @@ extension ControlService: ControlAPI {
 
     /// Makes the daemon's log available to `selfheal logs`.
     package func attachLog(_ reader: @escaping LogReader) {
-        self.logReader.withLock { $0 = reader }
+        self.hooks.withLock { $0.logReader = reader }
     }
 }

@@ -13,7 +13,7 @@ package typealias DebugResponder = @Sendable (DebugRequest, _ caller: PersonName
 extension ControlService {
     /// Makes the daemon available to `selfheal debug`.
     package func attachDebugResponder(_ responder: DebugResponder?) {
-        self.debugResponder.withLock { $0 = responder }
+        self.hooks.withLock { $0.debugResponder = responder }
     }
 
     func debug(_ request: DebugRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
@@ -23,7 +23,7 @@ extension ControlService {
             try principal.requireOperator()
             try principal.require(.freeze, on: Permission.everything)
         }
-        guard let responder = self.debugResponder.withLock({ $0 }) else {
+        guard let responder = self.hooks.withLock({ $0.debugResponder }) else {
             throw ControlFailure.noDaemon
         }
         return .explanation(try await ControlFailure.describing { try await responder(request, principal.name) })

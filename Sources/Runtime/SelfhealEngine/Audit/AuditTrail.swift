@@ -51,11 +51,11 @@ package final class AuditTrail: Sendable {
         return try events.map { try $0.row(encryptedBy: policy.cipher) }
     }
 
-    /// Stores an event that changes nothing else in the store.
+    /// Stores events that change nothing else in the store.
     ///
     /// A failure is ignored: the store then refuses all changes, and operators must still be able to read.
-    package func record(_ event: AuditEvent) async {
-        if let rows = try? self.rows([event]), !rows.isEmpty {
+    package func record(_ events: [AuditEvent]) async {
+        if let rows = try? self.rows(events), !rows.isEmpty {
             try? await self.store.appendAudit(rows, with: nil)
         }
     }

@@ -53,7 +53,7 @@ extension Engine {
     }
 
     package func recordRefusedConfiguration(because reason: String) async {
-        await self.auditTrail.record(AuditEvent(.configurationRefused, at: self.clock.now, ["reason": reason]))
+        await self.auditTrail.record([AuditEvent(.configurationRefused, at: self.clock.now, ["reason": reason])])
     }
 
     /// Signs the audit log if it has new records, and queues the checkpoint for `security.audit.channels`.
