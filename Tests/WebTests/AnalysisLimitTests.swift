@@ -52,19 +52,22 @@ import Testing
         #expect(html.contains("was killed by signal 9") && html.contains(">not checked<") && !html.contains(">proved<"))
     }
 
-    @Test func `a simulation of a large cluster works, and fails alone if the memory limit leaves no room`()
-        async throws
-    {
-        for (monitoring, status, words) in [
-            ("{}", 200, "kills zk1, zk2"), ("{ memory_limit_mb: 16 }", 503, "more than its 32 MB of memory"),
-        ] {
-            let site = try Self.site(monitoring: monitoring, moreNodes: 1_500)
-            let daemon = try await site.serve()
-            defer { daemon.signal(SIGKILL) }
-            let token = try await site.token(for: "lin")
-            let answer = try await site.call("\(Self.runbook)/simulate", ["runs": 1], as: token)
-            #expect(answer.status == status && answer.json.text.contains(words), "\(answer)")
-            #expect(try await site.call("/me", as: token).status == 200)
-        }
+    @Test(arguments: [
+        // The request to the child does not fit into a pipe.
+        ("{}", 270, 200, "kills zk1, zk2"), ("{ memory_limit_mb: 16 }", 0, 503, "'monitoring.memory_limit_mb' leaves"),
+    ])
+    func `a simulation takes a large inventory, and fails alone without memory`(
+        monitoring: String,
+        moreNodes: Int,
+        status: Int,
+        words: String
+    ) async throws {
+        let site = try Self.site(monitoring: monitoring, moreNodes: moreNodes)
+        let token = try await site.token(for: "lin")
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let answer = try await site.call("\(Self.runbook)/simulate", ["runs": 1], as: token)
+        #expect(answer.status == status && answer.json.text.contains(words), "\(answer)")
+        #expect(try await site.call("/me", as: token).status == 200)
     }
 }

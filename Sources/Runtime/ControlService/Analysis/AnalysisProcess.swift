@@ -30,16 +30,16 @@ package enum AnalysisProcess {
     /// The only argument with which the program must call ``main()``.
     package static let argument = "--analyze-for-daemon"
 
-    private static let memoryRange = (32 << 20)...(256 << 20)
+    private static let memoryLimit = 256 << 20
     private static let outputLimit = 4 << 20
     private static let memoryStatus: Int32 = 12
     private static let niceness: Int32 = 19
     private static let checkMicroseconds: UInt32 = 10_000
 
-    /// Returns the memory for one child: what the daemon's own limit leaves, within a fixed range.
+    /// Returns the memory for one child: what the daemon's own limit leaves, up to a fixed limit.
     static func memoryBytes(daemonLimit: Int?) -> Int {
         let left = daemonLimit.map { $0 - ProcessUsage().residentBytes } ?? .max
-        return min(max(left, self.memoryRange.lowerBound), self.memoryRange.upperBound)
+        return min(max(left, 0), self.memoryLimit)
     }
 
     /// Runs a job; a child that fails or exceeds a limit is reported as `unavailable`.
@@ -56,7 +56,8 @@ package enum AnalysisProcess {
             let input = try JSONEncoding.encode(Request(job: job, memoryBytes: memoryBytes)).bytes
             let output = try await program.run(input: input, within: timeLimit)
             guard output.status != self.memoryStatus else {
-                throw self.failure("needed more than its \(memoryBytes >> 20) MB of memory")
+                let origin = memoryBytes < self.memoryLimit ? "'monitoring.memory_limit_mb' leaves" : "it may use"
+                throw self.failure("needed more than the \(memoryBytes >> 20) MB of memory that \(origin)")
             }
             guard output.status == 0 else {
                 throw self.failure(output.summary)

@@ -17,7 +17,7 @@ actor BackgroundSimulator {
     ///
     /// The simulator limits the events of each seed.
     private static let timeLimit = Duration.seconds(5)
-    private static let processTimeLimit = Duration.seconds(60)
+    private static let processTimeLimit = Duration.seconds(120)
     private static let buckets = 16
     private static let pathLimit = 10
 
