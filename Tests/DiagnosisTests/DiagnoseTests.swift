@@ -133,6 +133,51 @@ import Testing
             recorded.output.contains("no host evidence") && recorded.output.contains("were not applied"),
             "\(recorded)"
         )
+        // The peer's result came after the command, and the node's own before it.
+        #expect(recorded.output.contains("1. The service is not running"), "\(recorded)")
+        let facts = try await site.project.run("diagnose", run, "--json", "--set", "diagnosis.rules=[]")
+        #expect(facts.output.contains("the run began its first command"), "\(facts)")
+        withExtendedLifetime(port) {}
+    }
+
+    @Test func `results that arrive after the run's first command name no cause`() async throws {
+        let port = try ClosedPort()
+        // It fails the daemon's probe, and leaves that of the diagnosis waiting.
+        let server = try ScriptedServer { connection, number in
+            _ = connection.request()
+            if number == 0 {
+                connection.answer("503 Service Unavailable")
+            } else {
+                connection.waitUntilClosed()
+            }
+        }
+        defer { server.stop() }
+        let monitor = "{ http: { port: \(server.port), path: / }, interval: 10m, timeout: 5m }"
+        let site = try Self.site(
+            down: port.port,
+            and: "{ name: web2, host: 127.0.0.1, roles: [web], monitors: [\(monitor)] }"
+        )
+        let runbook = """
+            runbook: revive
+            targets: { web: { role: web } }
+            triggers: [{ condition: "web.all(n, n.health == 'down')", for: 1s }]
+            autonomy: automatic
+            mass_failure: true
+            steps: [{ id: fix, run: { local: true, command: [echo, fixed], effect: changes } }]
+            """
+        _ = try Selfheal.write(runbook, "revive.yaml", in: site.project.directory)
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (run, _) = try await Self.waitingRun(in: site, as: try await site.token(for: "lin"))
+        #expect(try await site.project.run("approve", run).status == 0)
+        try await daemon.writes("ended as succeeded")
+        server.stop()
+        var report = ""
+        try await waitUntil("the diagnosis is recorded") {
+            report = try await site.project.run("report", run).output
+            return report.contains("Diagnosed automatically")
+        }
+        #expect(report.contains("No node was diagnosed") && !report.contains("Node **web"), "\(report)")
         withExtendedLifetime(port) {}
     }
 }

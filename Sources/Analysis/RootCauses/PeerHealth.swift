@@ -63,6 +63,11 @@ package struct PeerHealth: Sendable {
         return facts.merging(self.quorumFacts(of: node)) { $1 }
     }
 
+    /// Returns every fact that depends on other nodes as unknown.
+    package static func unknownPeerFacts(because reason: String) -> [String: Fact] {
+        DiagnosisFacts.unknown(["fleet", "datacenter", "rack", "quorum"], because: reason)
+    }
+
     private func failed(among nodes: [Node]) -> Fact {
         .strings(nodes.filter { self.isFailing($0.name) }.prefix(Self.nameLimit).map(\.name.text))
     }

@@ -40,11 +40,22 @@ package struct Diagnoser: Sendable {
     private static let nodeLimit = 20
     /// The maximum number of other nodes that are probed for the quorum, rack and datacenter facts.
     private static let peerLimit = 300
+    private static let tooLate = "the run began its first command before the checks had finished"
 
     private let configuration: SelfhealConfiguration
     private let rules: DiagnosisRules
+    private let hasBegunChanges: @Sendable () async -> Bool
 
-    package init(_ configuration: SelfhealConfiguration, rules: DiagnosisRules) {
+    /// Creates a diagnoser that discards the results which arrive once `hasBegunChanges` returns `true`.
+    ///
+    /// Facts from before and after a run's command describe no real state: a refused connection and a listening process
+    /// look like a firewall.
+    package init(
+        _ configuration: SelfhealConfiguration,
+        rules: DiagnosisRules,
+        hasBegunChanges: @escaping @Sendable () async -> Bool = { false }
+    ) {
+        self.hasBegunChanges = hasBegunChanges
         self.configuration = configuration
         self.rules = rules
     }
@@ -93,6 +104,10 @@ package struct Diagnoser: Sendable {
         var health = PeerHealth(in: inventory)
         let monitored = Set(subjects.named + subjects.suspects).filter { inventory[$0]?.allMonitors.isEmpty == false }
         health.observed = await checks.observe(monitored.sorted())
+        guard await !self.hasBegunChanges() else {
+            diagnosis.notes = ["No node was diagnosed: \(Self.tooLate)."]
+            return diagnosis
+        }
         let failing = subjects.suspects.filter { health.isFailing($0) && !subjects.named.contains($0) }
         let all = (subjects.named + failing).compactMap { inventory[$0] }
         guard !all.isEmpty else {
@@ -109,18 +124,36 @@ package struct Diagnoser: Sendable {
             diagnosis.notes.append("Only the closest \(Self.peerLimit) of \(peers.count) other nodes were probed.")
         }
         let (closest, observed) = (Array(peers.prefix(Self.peerLimit)), health.observed)
-        async let others = checks.observe(closest)
-        let evidence = await withTaskGroup(of: (NodeName, [String: Fact]).self) { group in
+        async let others = self.unlessChanged { await checks.observe(closest) }
+        let evidence = await withTaskGroup(of: (NodeName, [String: Fact]?).self) { group in
             for node in nodes {
                 let problem = observed[node.name]?["problem"]?.text ?? ""
-                group.addTask { (node.name, await checks.facts(of: node, monitorProblem: problem)) }
+                group.addTask {
+                    (node.name, await self.unlessChanged { await checks.facts(of: node, monitorProblem: problem) })
+                }
             }
             return await group.reduce(into: [NodeName: [String: Fact]]()) { $0[$1.0] = $1.1 }
         }
-        health.observed.merge(await others) { first, _ in first }
-        diagnosis.nodes = nodes.map { node in
-            self.rules.findings(about: node, from: health.facts(of: node).merging(evidence[node.name] ?? [:]) { $1 })
+        let peerFacts = await others
+        health.observed.merge(peerFacts ?? [:]) { first, _ in first }
+        let lacking = peerFacts == nil ? PeerHealth.unknownPeerFacts(because: Self.tooLate) : [:]
+        diagnosis.nodes = nodes.compactMap { node in
+            evidence[node.name].map { own in
+                self.rules.findings(
+                    about: node,
+                    from: health.facts(of: node).merging(own) { $1 }.merging(lacking) { $1 }
+                )
+            }
+        }
+        if case let late = nodes.map(\.name).filter({ evidence[$0] == nil }), !late.isEmpty {
+            diagnosis.notes.append("Not diagnosed, because \(Self.tooLate): \(late.abbreviatedList).")
         }
         return diagnosis
+    }
+
+    /// Returns the result of a check, or `nil` if it may show the effects of the run.
+    private func unlessChanged<Result: Sendable>(_ check: @Sendable () async -> Result) async -> Result? {
+        let result = await check()
+        return await self.hasBegunChanges() ? nil : result
     }
 }

@@ -144,7 +144,8 @@ struct Diagnose: AsyncParsableCommand {
     static func triggeredRun(
         _ binding: RunBinding,
         _ configuration: SelfhealConfiguration,
-        isUp: (NodeName) -> Bool
+        isUp: (NodeName) -> Bool,
+        hasBegunChanges: @escaping @Sendable () async -> Bool
     ) async throws -> Diagnosis? {
         var subjects = Diagnoser.Subjects(of: binding)
         subjects.suspects.removeAll { isUp($0) || binding.inventory[$0]?.allMonitors.isEmpty != false }
@@ -152,7 +153,8 @@ struct Diagnose: AsyncParsableCommand {
             return nil
         }
         let loaded = LoadedRules(configuration.diagnosis.rules)
-        var diagnosis = try await Diagnoser(configuration, rules: loaded.rules).diagnose(subjects)
+        var diagnosis = try await Diagnoser(configuration, rules: loaded.rules, hasBegunChanges: hasBegunChanges)
+            .diagnose(subjects)
         diagnosis.notes += loaded.skipped.map {
             "The rules in \($0) were not applied; 'selfheal diagnose --list-rules' shows the error."
         }

@@ -103,7 +103,7 @@ struct Serve: AsyncParsableCommand {
                 logger: Logger(clock: engine.clock) { log.add($0) },
                 observer: { ServiceObserver(run: $0, log: log) },
                 nextRun: { RunNaming.fresh() },
-                diagnose: { try await Diagnose.triggeredRun($0, $1, isUp: $2) },
+                diagnose: { try await Diagnose.triggeredRun($0, $1, isUp: $2, hasBegunChanges: $3) },
                 manager: manager,
                 reloader: reloader,
                 backups: files.backupInputs,

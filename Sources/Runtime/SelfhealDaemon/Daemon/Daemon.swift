@@ -22,7 +22,12 @@ import SystemIO
 package struct Daemon: Sendable {
     /// Diagnoses the nodes of a run, or returns `nil` if the run names none and all of its nodes are up.
     package typealias Diagnose =
-        @Sendable (RunBinding, SelfhealConfiguration, _ isUp: @Sendable (NodeName) -> Bool) async throws -> Diagnosis?
+        @Sendable (
+            RunBinding,
+            SelfhealConfiguration,
+            _ isUp: @Sendable (NodeName) -> Bool,
+            _ hasBegunChanges: @escaping @Sendable () async -> Bool
+        ) async throws -> Diagnosis?
 
     package struct Dependencies: Sendable {
         package var logger: Logger

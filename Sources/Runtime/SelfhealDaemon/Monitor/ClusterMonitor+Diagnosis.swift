@@ -27,9 +27,12 @@ extension ClusterMonitor {
         let health = self.nodeHealthTable.all
         var diagnosis: Diagnosis?
         do {
-            diagnosis = try await self.dependencies.diagnose?(binding, self.engine.configuration) {
-                health[$0.text] == .up
-            }
+            diagnosis = try await self.dependencies.diagnose?(
+                binding,
+                self.engine.configuration,
+                { health[$0.text] == .up },
+                { await self.engine.hasBegunChanges(binding) }
+            )
         } catch {
             self.logMissingDiagnosis(of: binding.run, "\(error)")
         }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RootCauses
+package import RunPlan
 package import RunStorage
 package import RunVocabulary
 import Synchronization
@@ -14,6 +15,13 @@ extension Engine {
     /// Marks a run's diagnosis as running, and returns `false` if too many others are.
     package func beginDiagnosis(of run: RunID) -> Bool {
         self.diagnosing.withLock { $0.count < Self.diagnosisLimit && $0.insert(run).inserted }
+    }
+
+    /// Whether the run has sent a command that may change the cluster; `true` if its journal cannot be read.
+    ///
+    /// A command is journaled before it is sent, so whatever was observed before a `false` precedes every command.
+    package func hasBegunChanges(_ binding: RunBinding) async -> Bool {
+        (try? await binding.changes(in: self.store.events(of: binding.run)))?.isEmpty != true
     }
 
     /// Stores the diagnosis, if there is one.
