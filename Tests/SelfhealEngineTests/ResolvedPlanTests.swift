@@ -52,6 +52,29 @@ import Testing
         #expect(settled.plan.parameters.map(\.defaultValue) == [.int(3)])
     }
 
+    @Test func `a gate without channels gets those of the daemon, also in a loop`() throws {
+        let gate = "message: May we?, from: [role:sre], timeout: 15m, on_timeout: refused"
+        let plan = try PlanFixture.plan(
+            """
+            runbook: mend
+            steps:
+              - { id: own, approve: { \(gate), channels: [team] } }
+              - { id: each, for_each: { as: round, in: "[1]" }, steps: [{ id: plain, approve: { \(gate) } }] }
+            """
+        )
+        let text = """
+            cluster: { nodes: [{ host: a }] }
+            notifications: { channels: { oncall: { kind: file, path: a }, team: { kind: file, path: b } } }
+            watch: { channels: [oncall] }
+            """
+        let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)
+        let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: "/etc")
+        let channels = ResolvedPlan(plan, by: try #require(loaded.configuration)).plan.states.compactMap {
+            if case .approve(let gate) = $0.state.action { gate.channels } else { nil }
+        }
+        #expect(channels == [["team"], ["oncall"]])
+    }
+
     @Test func `only a trigger that sets isolated_for waits for the configured detection threshold`() throws {
         let plan = try PlanFixture.plan(
             """

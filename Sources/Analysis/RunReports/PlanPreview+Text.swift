@@ -82,6 +82,9 @@ extension PlanPreview.Step {
                 "needs   \(action.needed.counted("approval")) from \(who); \(action.onTimeout.rawValue) "
                     + "after \(action.timeout) without an answer"
             )
+            if !action.channels.isEmpty {
+                lines.append("notify  \(action.channels.joined(separator: ", "))")
+            }
             for input in action.inputs ?? [] {
                 lines.append("asks    \(input.valuesFrom.map { "\(input.name): one of \($0.text)" } ?? input.line)")
             }

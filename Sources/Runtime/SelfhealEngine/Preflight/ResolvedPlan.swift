@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Monitoring
 package import RunPlan
 import RunVocabulary
 package import RunbookSource
@@ -54,6 +55,7 @@ package struct ResolvedPlan: Sendable {
             }
         }
         Self.applyDetectionThreshold(to: &settled)
+        Self.applyDefaultChannels(configuration.watch.channels, to: &settled)
         self.plan = settled
         self.diagnostics = diagnostics.inSourceOrder()
     }
@@ -69,6 +71,16 @@ package struct ResolvedPlan: Sendable {
         for index in plan.triggers.indices
         where (plan.triggers[index].parameters ?? []).contains(where: { $0.name == "isolated_for" }) {
             plan.triggers[index].holdsFor = threshold
+        }
+    }
+
+    /// Sends the requests of gates without `channels` to `watch.channels`.
+    private static func applyDefaultChannels(_ channels: [String], to plan: inout Plan) {
+        for (id, state) in plan.states {
+            if case .approve(var gate) = state.action, gate.channels.isEmpty {
+                gate.channels = channels
+                plan.regions[id.region.index].states[id.index].action = .approve(gate)
+            }
         }
     }
 
