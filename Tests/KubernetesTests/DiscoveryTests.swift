@@ -182,7 +182,9 @@ extension Project {
 }
 
 extension OnKubernetes {
-    @Test func `pods are discovered with their ids, and survive a selector without results`() async throws {
+    @Test func `pods are discovered with their ids, leave after a scale-down, and survive a selector without results`()
+        async throws
+    {
         let (namespace, port) = (try await Namespace("discovered"), try ClosedPort())
         try await namespace.deployKafka()
         let source = "{ kubernetes: { namespace: discovered, selector: app=kafka, use_ip: true }, interval: 1s, "
@@ -205,7 +207,13 @@ extension OnKubernetes {
         let daemon = try Running(project.arguments(["serve"]))
         defer { daemon.signal(SIGKILL) }
         try await daemon.says("monitoring 3 nodes")
+        // A pod beyond the StatefulSet's size does not stay for 'keep_missing', even while it is terminating.
+        try namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":["example.com/slow"]}}"#)
+        try namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":2}}"#)
+        try await daemon.writes("2 nodes")
+        #expect(!daemon.output.contains("Discovery no longer lists"))
+        try namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":null}}"#)
         try namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":0}}"#)
-        try await daemon.writes("there are none; keeping the 3 nodes")
+        try await daemon.writes("there are none; keeping the")
     }
 }

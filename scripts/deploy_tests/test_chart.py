@@ -46,8 +46,8 @@ class ChartTests(Case):
         self.assertEqual(configuration["kubernetes"], {"in_cluster": True})
 
     def test_roles_grant_only_what_healing_needs(self) -> None:
-        pods = {"pods": ["get", "list"], "pods/eviction": ["create"]}
-        scaling = {"statefulsets": ["get"], "statefulsets/scale": ["get", "patch"]}
+        pods = {"pods": ["get", "list"], "pods/eviction": ["create"], "statefulsets": ["get"]}
+        scaling = {"statefulsets/scale": ["get", "patch"]}
         for allowed, expected in (("false", pods), ("true", pods | scaling)):
             objects = self.render("rbac.namespaces={a,b}", f"rbac.allowScaling={allowed}", "healer.enabled=false")
             self.assertEqual({key.split()[0] for key in objects}, {"ServiceAccount", "Role", "RoleBinding"})

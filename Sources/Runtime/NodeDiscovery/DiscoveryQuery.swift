@@ -24,17 +24,24 @@ struct DiscoveryQuery {
     let discovery: Discovery
     let transfer: CurlTransfer
 
+    struct Answer {
+        var nodes: [DiscoveredNode]
+        /// The names of the pods among them that are being deleted.
+        var terminating: Set<String> = []
+    }
+
     /// Returns at least one node, because an empty answer is more often a mistake than the truth.
-    func nodes(of source: DiscoverySource) async throws(Failure) -> [DiscoveredNode] {
+    func answer(of source: DiscoverySource) async throws(Failure) -> Answer {
         for case .external(let key)? in [self.discovery.kubernetes.token, self.discovery.consul?.token] {
             await SecretReading.external?.fetch(key, retrying: false)
         }
-        let nodes =
+        var answer =
             switch source.kind {
             case .kubernetes(let namespace, let selector, let usesIP): try await self.pods(namespace, selector, usesIP)
-            case .consul(let service, let tag): try await self.instances(of: service, tag: tag)
-            case .file(let path): try Self.targets(in: path)
+            case .consul(let service, let tag): Answer(nodes: try await self.instances(of: service, tag: tag))
+            case .file(let path): Answer(nodes: try Self.targets(in: path))
             }
+        let nodes = answer.nodes
         guard (1...Self.nodeLimit).contains(nodes.count) else {
             throw Failure(message: nodes.isEmpty ? "there are none" : "there are more than \(Self.nodeLimit)")
         }
@@ -44,7 +51,7 @@ struct DiscoveryQuery {
             throw Failure(message: "'\(bad.name.prefix(80).printableLines)' has an invalid name or address")
         }
         let byName = Dictionary(grouping: nodes, by: \.name)
-        return nodes.map { node in
+        answer.nodes = nodes.map { node in
             var node = node
             // Several instances on one host differ by their ports.
             if let port = node.port, byName[node.name]?.count != 1 {
@@ -52,22 +59,47 @@ struct DiscoveryQuery {
             }
             return node
         }
+        return answer
     }
 
-    private func pods(_ namespace: String, _ selector: String, _ usesIP: Bool) async throws(Failure) -> [DiscoveredNode]
-    {
-        let client = KubernetesClient(
-            self.discovery.kubernetes,
-            transfer: self.transfer,
-            secrets: self.discovery.secrets
-        )
+    private var client: KubernetesClient {
+        KubernetesClient(self.discovery.kubernetes, transfer: self.transfer, secrets: self.discovery.secrets)
+    }
+
+    /// Returns the names of the pods whose ordinals are outside the size of their StatefulSet.
+    ///
+    /// A pod whose StatefulSet cannot be read is not among them.
+    func scaledDown(among nodes: [DiscoveredNode]) async -> Set<String> {
+        var ordinals: [String: [(name: String, ordinal: Int64)]] = [:]
+        for node in nodes where node.labels["statefulset.kubernetes.io/pod-name"] != nil {
+            guard let pod = node.pod, let dash = pod.name.lastIndex(of: "-"),
+                let ordinal = Int64(pod.name[pod.name.index(after: dash)...])
+            else {
+                continue
+            }
+            let path = "/apis/apps/v1/namespaces/\(pod.namespace)/statefulsets/\(pod.name[..<dash])"
+            ordinals[path, default: []].append((node.name, ordinal))
+        }
+        var names: Set<String> = []
+        for (path, pods) in ordinals {
+            guard let spec = (try? await self.client.object(at: path))?["spec"], let size = spec["replicas"]?.intValue
+            else {
+                continue
+            }
+            let first = max(spec["ordinals"]?["start"]?.intValue ?? 0, 0)
+            names.formUnion(pods.filter { $0.ordinal < first || $0.ordinal - first >= size }.map(\.name))
+        }
+        return names
+    }
+
+    private func pods(_ namespace: String, _ selector: String, _ usesIP: Bool) async throws(Failure) -> Answer {
         let pods: [JSON]
         do {
-            pods = try await client.list("/api/v1/namespaces/\(namespace)/pods", selector: selector).items
+            pods = try await self.client.list("/api/v1/namespaces/\(namespace)/pods", selector: selector).items
         } catch {
             throw Failure(message: error.message)
         }
-        return pods.compactMap { pod in
+        let nodes = pods.compactMap { pod -> DiscoveredNode? in
             guard let name = pod["metadata"]?["name"]?.stringValue, pod["status"]?["phase"] != "Succeeded" else {
                 return nil
             }
@@ -85,6 +117,8 @@ struct DiscoveryQuery {
                 labels: labels
             )
         }
+        let terminating = pods.compactMap { $0["metadata"] }.filter { $0["deletionTimestamp"]?.stringValue != nil }
+        return Answer(nodes: nodes, terminating: Set(terminating.compactMap { $0["name"]?.stringValue }))
     }
 
     /// Reads the catalog and not the health endpoint, because the unhealthy instances are those to heal.

@@ -99,8 +99,14 @@ package final class NodeDiscovery: Sendable {
         for source in sources {
             let known = self.state.withLock { $0.answers?[source.name] } ?? []
             var (nodes, problem) = (known, String?.none)
+            var removed: Set<String> = []
             do {
-                let listed = try await query.nodes(of: source)
+                let answer = try await query.answer(of: source)
+                let staying = Set(answer.nodes.map(\.name)).subtracting(answer.terminating)
+                // A voter stays until it is retired, because its quorum may still count it.
+                let leaving = source.hasVoters ? [] : (known + answer.nodes).filter { !staying.contains($0.name) }
+                removed = await query.scaledDown(among: leaving)
+                let listed = answer.nodes
                 nodes = Self.merge(
                     listed,
                     into: known.filter { !source.retired.contains($0.name) || listed.map(\.name).contains($0.name) },
@@ -108,12 +114,15 @@ package final class NodeDiscovery: Sendable {
                     areVoters: source.hasVoters,
                     at: SystemWallClock().now
                 )
+                let rest = nodes.filter { !removed.contains($0.name) }
+                // A source without nodes would make the configuration invalid.
+                nodes = rest.isEmpty ? nodes : rest
             } catch {
                 let kept = known.isEmpty ? "" : "; keeping the \(known.count.counted("node")) of the last answer"
                 problem = "no nodes were discovered from \(source.name): \(error.message)\(kept)"
             }
             hasChanged = hasChanged || nodes != known
-            let dropped = Set(known.map(\.name)).subtracting(nodes.map(\.name) + source.retired)
+            let dropped = Set(known.map(\.name)).subtracting(nodes.map(\.name) + source.retired + removed)
             self.state.withLock { state in
                 state.dropped = state.dropped.filter { .now < $0.value + Self.droppedLifetime }
                     .merging(dropped.map { ($0, ContinuousClock.now) }) { $1 }

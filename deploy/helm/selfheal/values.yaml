@@ -47,9 +47,9 @@ persistence:
   existingClaim: ""
 
 rbac:
-  # The namespaces in which Kafka runs. In each, the daemon may read and evict pods.
+  # The namespaces in which Kafka runs. In each, the daemon may read and evict pods, and read StatefulSets.
   namespaces: []
-  # Also lets it read and scale the StatefulSets there.
+  # Also lets it scale the StatefulSets there.
   allowScaling: false
 
 serviceAccount:

@@ -20,8 +20,8 @@ metadata:
 rules:
   - { apiGroups: [""], resources: [pods], verbs: [get, list] }
   - { apiGroups: [""], resources: [pods/eviction], verbs: [create] }
-  {{- if $.Values.rbac.allowScaling }}
   - { apiGroups: [apps], resources: [statefulsets], verbs: [get] }
+  {{- if $.Values.rbac.allowScaling }}
   - { apiGroups: [apps], resources: [statefulsets/scale], verbs: [get, patch] }
   {{- end }}
 ---
