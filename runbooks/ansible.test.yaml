@@ -70,6 +70,7 @@ cases:
     parameters: { recover: true }
     table:
       - { row: a broker, timeline: [{ at: 1s, kill: kafka1 }, { at: 80s, start: kafka1 }] }
+      - { row: one of two brokers, timeline: [{ at: 1s, kill: [kafka1, kafka2] }, { at: 80s, start: kafka1 }] }
       - { row: a member, parameters: { nodes: zk3 }, timeline: [{ at: 1s, kill: zk3 }, { at: 80s, start: zk3 }] }
     expect: { outcome: succeeded }
 
@@ -86,7 +87,7 @@ cases:
   - case: a node is not repaired while others are down
     parameters: { recover: true }
     table:
-      - { row: another broker, timeline: [{ at: 1s, kill: [kafka1, kafka2] }] }
+      - { row: all other brokers, timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }] }
       - { row: the quorum, timeline: [{ at: 1s, kill: [kafka1, zk1, zk2] }] }
       - { row: another member, parameters: { nodes: zk3 }, timeline: [{ at: 1s, kill: [zk2, zk3] }] }
     expect: { outcome: escalated, path: [..., play, hand_over, give_up], commands: [{ engine: script }] }

@@ -2,8 +2,8 @@
 #
 # Runs an Ansible playbook on the engine's machine, limited to the named nodes, and reports each host's result.
 #
-# With 'recover', which the triggers set, the playbook is a repair: it runs only while the node is still down and the rest
-# of the cluster is healthy, and the node must serve afterwards.
+# With 'recover', which the triggers set, the playbook is a repair: it runs only while the node is still down and the
+# cluster has a quorum without it, and the node must serve afterwards.
 runbook: ansible
 title: Run an Ansible playbook on some nodes, or repair a node with one
 severity: warning
@@ -26,13 +26,15 @@ targets:
 
 triggers:
   # The conditions of restart_service, with a longer delay so that a restart is tried first.
-  - condition: ensemble.exists_one(n, n.health == 'down') && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
-    parameters: { nodes: "ensemble.filter(n, n.health == 'down')[0].name", recover: "true" }
+  - for_each: { as: node, in: ensemble }
+    condition: node.health == 'down' && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
+    parameters: { nodes: node.name, recover: "true" }
     for: 5m
     cooldown: 10m
     limit: 6 per 24h
-  - condition: brokers.exists_one(b, b.health == 'down')
-    parameters: { nodes: "brokers.filter(b, b.health == 'down')[0].name", recover: "true" }
+  - for_each: { as: node, in: brokers }
+    condition: node.health == 'down'
+    parameters: { nodes: node.name, recover: "true" }
     for: 5m
     cooldown: 10m
     limit: 6 per 24h
@@ -123,7 +125,8 @@ steps:
       !parameters.recover || ((member + broker).all(n, !n.serving)
       && (size(ensemble) == 0 || size(ensemble.filter(n, n.serving && !(n in member))) >= quorum(ensemble))
       && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
-      && (size(broker) == 0 || brokers.filter(b, !(b in broker)).all(b, b.serving)))
+      && (size(broker) == 0 || brokers.filter(b, !(b in broker)).all(b, b.serving)
+      || (broker.all(b, !b.answered) && brokers.exists(b, b.serving))))
     timeout: parameters.timeout
     if_failed: play_failed
     if_refused: hand_over

@@ -21,8 +21,9 @@ targets:
   chosen: { role: web, nodes: ["${{ parameters.node }}"] }
 
 triggers:
-  - condition: web.exists_one(n, n.health == 'down')   # several at once usually have a common cause, such as a database
-    parameters: { node: "web.filter(n, n.health == 'down')[0].name" }
+  - for_each: { as: server, in: web }
+    condition: server.health == 'down'
+    parameters: { node: server.name }
     for: 30s                               # give the node's service manager time to restart it
     cooldown: 10m
     limit: 6 per 24h

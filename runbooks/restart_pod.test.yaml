@@ -14,6 +14,8 @@ cases:
         timeline: []
       - row: it is down
         timeline: [{ at: 1s, kill: kafka2 }]
+      - row: it is down, and so is another one
+        timeline: [{ at: 1s, kill: [kafka1, kafka2] }]
     expect: { outcome: succeeded, commands: [{ kafka2: restart kafka }], notices: [{ severity: info, says: was restarted }] }
 
   - case: a ZooKeeper member is restarted
@@ -35,6 +37,12 @@ cases:
     timeline: [{ at: 1s, kill: kafka2 }, { at: 5m, start: kafka2 }]
     expect: { outcome: not_needed, commands: [], notices: [] }
 
+  - case: a triggered run ends as soon as its trigger has resolved
+    start: on_trigger
+    watch: {}
+    timeline: [{ at: 1s, kill: kafka2 }, { at: 3m, start: kafka2 }]
+    expect: { outcome: not_needed, path: [which_node, give_it_time, which_kind, resolved], commands: [], ends_within: 5m }
+
   - case: no pod is restarted that the cluster cannot spare
     table:
       - row: the other members have no quorum
@@ -44,8 +52,8 @@ cases:
         cluster: { zookeeper: 0, brokers: 3, controllers: 3 }
         parameters: { node: controller1 }
         timeline: [{ at: 1s, kill: controller2 }]
-      - row: another broker is down too
-        timeline: [{ at: 1s, kill: [kafka1, kafka2] }]
+      - row: all brokers are down
+        timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
       - row: partitions are under-replicated
         timeline: [{ at: 1s, kill: kafka1 }]
         expect: { notices: [{ severity: critical, says: under-replicated }] }

@@ -30,12 +30,9 @@ targets:
   brokers: { role: kafka_broker }
 
 triggers:
-  # Only for a single node. A lost quorum and a cascade have their own runbooks.
-  - condition: >-
-      (ensemble + controllers + brokers).distinct().exists_one(n, n.health == 'down')
-    parameters:
-      node: "(ensemble + controllers + brokers).filter(n, n.health == 'down')[0].name"
-      only_if_down: "true"
+  - for_each: { as: node, in: ensemble + controllers + brokers }
+    condition: node.health == 'down'
+    parameters: { node: node.name, only_if_down: "true" }
     for: 1m
     cooldown: 30m
     limit: 4 per 24h
@@ -59,12 +56,14 @@ steps:
       controller: controllers.filter(n, n.name == parameters.node && !('kafka_broker' in n.roles))
   - id: give_it_time
     title: Give Kubernetes and the node time to recover
-    when: parameters.only_if_down
+    when: parameters.only_if_down && !run.trigger_resolved
     pause: parameters.patience
   - id: which_kind
     choose:
       - when: size(member + broker + controller) == 0
         next: unknown_node
+      - when: run.trigger_resolved         # also if the node was removed, as by a scale-down
+        next: resolved
       - when: >-
           parameters.only_if_down
           && (ensemble + controllers + brokers).all(n, n.name != parameters.node || n.serving)
@@ -120,9 +119,9 @@ steps:
       - if_unknown: not_replicated
   - id: restart_broker
     run: { targets: broker, service: kafka, do: restart }
-    # A broker that starts without a quorum blocks and exits.
+    # A broker that starts without a quorum blocks and exits. One that is down may be restarted while others are down too.
     require: >-
-      brokers.all(b, b.name == parameters.node || b.serving)
+      (brokers.all(b, b.name == parameters.node || b.serving) || (broker.all(b, !b.serving) && brokers.exists(b, b.serving)))
       && (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
       && (size(controllers) == 0 || size(controllers.filter(n, n.serving && n.name != parameters.node)) >= quorum(controllers))
     timeout: 30m                           # the new pod may have to recover its logs
@@ -189,6 +188,8 @@ steps:
 
   - id: not_needed
     finish: { outcome: not_needed, message: the node has recovered }
+  - id: resolved
+    finish: { outcome: not_needed, message: the node has recovered or was removed }
 
 on_failure:
   - id: tell_failure

@@ -22,7 +22,7 @@ given:
   start: { at: 10s }
 
 cases:
-  - case: a node that is neither member nor broker
+  - case: a node that is not a member, a controller or a broker
     parameters: { node: web1 }
     expect:
       outcome: escalated
@@ -110,7 +110,74 @@ cases:
         expect: { path: [..., restart_member, hand_over, give_up], commands: [{ zk3: script }] }
     expect: { outcome: escalated }
 
+  - case: a member is started while another one is down
+    cluster: { zookeeper: 5 }
+    timeline: [{ at: 1s, kill: [zk2, zk3] }]
+    expect: { outcome: succeeded, commands: [{ zk3: script }, { zk3: start zookeeper }] }
+
+  # ── Dedicated controllers ──
+  - case: a controller is started only if it is down and the others have a leader
+    cluster: { zookeeper: 0, controllers: 3 }
+    parameters: { node: controller3 }
+    table:
+      - row: it is serving
+        expect: { outcome: not_needed, commands: [] }
+      - row: it is down
+        timeline: [{ at: 1s, kill: controller3 }]
+        expect: { outcome: succeeded, commands: [{ controller3: script }, { controller3: start kafka_controller }] }
+      - row: the others have no leader
+        timeline: [{ at: 1s, kill: [controller2, controller3] }]
+        expect: { outcome: escalated, commands: [], notices: [{ severity: critical, says: runbook kraft_quorum_loss }] }
+      - row: it is unreachable
+        timeline: [{ at: 1s, cut: controller3 }]
+        expect: { outcome: escalated, commands: [] }
+
+  - case: starting a controller does not work
+    cluster: { zookeeper: 0, controllers: 3 }
+    parameters: { node: controller3 }
+    timeline: [{ at: 1s, kill: controller3 }]
+    table:
+      - row: its command fails
+        commands: [{ on: controller3, do: start, fails: always }]
+      - row: its command hangs
+        commands: [{ on: controller3, do: start, hangs: always }]
+      - row: another controller fails in the meantime
+        timeline: [{ at: 10s300ms, kill: controller2 }]
+        expect: { commands: [{ controller3: script }] }
+      - row: it crashes again
+        timeline: [{ at: 40s, kill: controller3 }]
+        expect: { path: [..., controller_still_serves, hand_over, give_up] }
+    expect: { outcome: escalated, notices: [{ severity: critical, says: of controller3 }] }
+
+  - case: a controller that responds but is not serving is restarted
+    cluster: { zookeeper: 0, controllers: 3 }
+    parameters: { node: controller3 }
+    timeline: [{ at: 1s, isolate: controller3 }]
+    table:
+      - row: it rejoins
+        timeline: [{ at: 20s, heal: controller3 }]
+        expect: { outcome: succeeded, commands: [{ controller3: script }, { controller3: restart kafka_controller }] }
+      - row: its command fails
+        commands: [{ on: controller3, do: restart, fails: always }]
+        expect: { outcome: escalated, path: [..., restart_controller, hand_over, give_up] }
+      - row: its command hangs
+        commands: [{ on: controller3, do: restart, hangs: always }]
+        expect: { outcome: escalated, path: [..., restart_controller, hand_over, give_up] }
+      - row: the others have no quorum without it
+        timeline: [{ at: 10s300ms, kill: controller2 }]
+        expect: { outcome: escalated, commands: [{ controller3: script }] }
+
   # ── Brokers ──
+  - case: a broker is started while another one is down or unreachable
+    parameters: { node: kafka3 }
+    timeline: [{ at: 1s, kill: kafka3 }]
+    table:
+      - row: down
+        timeline: [{ at: 1s, kill: kafka2 }]
+      - row: unreachable
+        timeline: [{ at: 1s, cut: kafka2 }]
+    expect: { outcome: succeeded, commands: [{ kafka3: script }, { kafka3: start kafka }] }
+
   - case: a broker that is serving
     parameters: { node: kafka3 }
     expect:
@@ -147,8 +214,8 @@ cases:
       - row: it crashes again
         timeline: [{ at: 55s, kill: kafka3 }]
         expect: { path: [..., start_broker, broker_settles, broker_still_serves, hand_over, give_up] }
-      - row: another broker fails in the meantime
-        timeline: [{ at: 10s200ms, kill: kafka2 }]
+      - row: the other brokers fail in the meantime
+        timeline: [{ at: 10s200ms, kill: [kafka1, kafka2] }]
         expect: { path: [..., start_broker, hand_over, give_up], commands: [{ kafka3: script }] }
       - row: ZooKeeper has no quorum
         timeline: [{ at: 2s, kill: [zk1, zk2] }]
@@ -201,8 +268,8 @@ cases:
       - row: another one is down
         timeline: [{ at: 1s, kill: kafka2 }]
         expect: { path: [..., look_at_brokers, is_the_broker_there, not_this_one, stop_for_others] }
-      - row: both are down
-        timeline: [{ at: 1s, kill: [kafka2, kafka3] }]
+      - row: all are down
+        timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
         expect: { path: [..., look_at_brokers, is_the_broker_there, not_this_one, stop_for_others] }
       - row: it is serving, and partitions are under-replicated
         answers: [{ kafka: { under_replicated: 4, offline: 0 } }]

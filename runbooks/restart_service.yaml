@@ -8,10 +8,11 @@
 # - A ZooKeeper member is down with its data intact: start it if the others have a quorum.
 # - A member responds but is not serving: restart it if the others have a quorum without it.
 # - A member has lost its data: escalate to the runbook zookeeper_member_lost.
-# - A broker is down: start it if ZooKeeper or the controllers have a quorum and no other broker is down.
+# - A dedicated KRaft controller is down, or responds but is not serving: start or restart it if the others have a quorum.
+# - A broker is down: start it if ZooKeeper or the controllers have a quorum.
 # - A broker responds but is not serving: ask for approval, because a restart would interrupt log recovery.
 # - A broker's cluster has no quorum: escalate to zookeeper_quorum_loss or kraft_quorum_loss.
-# - Other brokers are down too: escalate to cascade_failure.
+# - All brokers are down, or this one runs and others are down: escalate to cascade_failure.
 #
 # An open port does not count as success. A member must serve this cluster's data, and the cluster must list a broker as
 # alive.
@@ -36,14 +37,22 @@ targets:
   brokers: { role: kafka_broker }
 
 triggers:
-  # Only for a single node. A lost quorum and a cascade have their own runbooks.
-  - condition: ensemble.exists_one(n, n.health == 'down') && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
-    parameters: { node: "ensemble.filter(n, n.health == 'down')[0].name" }
+  # A lost quorum has its own runbooks.
+  - for_each: { as: node, in: ensemble }
+    condition: node.health == 'down' && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
+    parameters: { node: node.name }
     for: 30s                               # give the node's service manager time to restart it
     cooldown: 10m
     limit: 6 per 24h
-  - condition: brokers.exists_one(b, b.health == 'down')
-    parameters: { node: "brokers.filter(b, b.health == 'down')[0].name" }
+  - for_each: { as: node, in: "controllers.filter(n, !('kafka_broker' in n.roles))" }
+    condition: node.health == 'down' && size(controllers.filter(n, n.serving)) >= quorum(controllers)
+    parameters: { node: node.name }
+    for: 30s
+    cooldown: 10m
+    limit: 6 per 24h
+  - for_each: { as: node, in: brokers }
+    condition: node.health == 'down'
+    parameters: { node: node.name }
     for: 1m
     cooldown: 10m
     limit: 6 per 24h
@@ -54,6 +63,7 @@ locks: [cluster]
 properties:
   - before: { first: ask_about_broker, then: restart_broker }
   - never: { step: restart_member, unless: "size(ensemble.filter(n, n.serving && n.name != parameters.node)) >= quorum(ensemble)" }
+  - never: { step: restart_controller, unless: "size(controllers.filter(n, n.serving && n.name != parameters.node)) >= quorum(controllers)" }
   - never: { step: start_broker, unless: "size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble)" }
   - never: { step: start_broker, unless: "size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers)" }
   - never: { step: restart_broker, unless: "size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble)" }
@@ -65,16 +75,20 @@ properties:
 steps:
   - id: which_node
     set:
-      chosen: (ensemble + brokers).filter(n, n.name == parameters.node)
+      chosen: (ensemble + controllers + brokers).filter(n, n.name == parameters.node).distinct()
       # A node needs only the service of its own role.
       member: ensemble.filter(n, n.name == parameters.node)
       broker: brokers.filter(n, n.name == parameters.node)
+      # A combined node is started as a broker.
+      controller: controllers.filter(n, n.name == parameters.node && !('kafka_broker' in n.roles))
   - id: which_service
     choose:
       - when: "chosen.exists(n, 'zookeeper' in n.roles)"
         next: look_at_member
       - when: "chosen.exists(n, 'kafka_broker' in n.roles)"
         next: look_at_brokers
+      - when: size(controller) > 0
+        next: check_controller
       - otherwise: unknown_service
       - if_unknown: unknown_service
 
@@ -91,6 +105,19 @@ steps:
       - otherwise: hand_over               # no data, or damaged data: runbook zookeeper_member_lost
       - if_unknown: hand_over
 
+  # ── Check a dedicated controller ──
+  - id: check_controller
+    probe: { targets: controller, kafka: { ask: [quorum] } }
+    timeout: 10s
+  - id: is_the_controller_healthy
+    choose:
+      - when: steps.check_controller.results.all(r, r.serving)
+        next: not_needed
+      - when: size(controllers.filter(n, n.serving && n.name != parameters.node)) >= quorum(controllers)
+        next: keep_evidence
+      - otherwise: quorum_first
+      - if_unknown: hand_over
+
   # ── Check a broker ──
   - id: look_at_brokers
     title: Check which brokers accept connections
@@ -98,8 +125,11 @@ steps:
     timeout: 10s
   - id: is_the_broker_there
     choose:
-      - when: steps.look_at_brokers.results.exists(r, r.target != chosen[0] && !r.open)
-        next: not_this_one                 # the fault is on another broker
+      - when: >-
+          steps.look_at_brokers.results.exists(r, r.target != chosen[0] && !r.open)
+          && (steps.look_at_brokers.results.exists(r, r.target == chosen[0] && r.open)
+          || steps.look_at_brokers.results.all(r, !r.open))
+        next: not_this_one                 # the fault is on another broker, or on all of them
       - when: >-
           (size(ensemble) > 0 && size(ensemble.filter(n, n.serving)) < quorum(ensemble))
           || (size(controllers) > 0 && size(controllers.filter(n, n.serving)) < quorum(controllers))
@@ -148,6 +178,10 @@ steps:
         next: start_member
       - when: "chosen.exists(n, 'zookeeper' in n.roles)"
         next: restart_member
+      - when: size(controller) > 0 && steps.check_controller.results.all(r, !r.answered)
+        next: start_controller
+      - when: size(controller) > 0
+        next: restart_controller
       - when: steps.look_at_brokers.results.exists(r, r.target == chosen[0] && !r.open)
         next: session_expires
       - otherwise: ask_about_broker
@@ -184,6 +218,33 @@ steps:
     pause: parameters.settle_time
   - id: member_still_serves
     wait: { targets: member, zookeeper: { ask: [srvr] }, until: result.serving, every: 2s, consecutive: 3 }
+    timeout: 1m
+    if_failed: hand_over
+    next: announce
+
+  # ── Dedicated controllers. Kafka refuses to start one whose metadata log is gone, and this runbook formats nothing. ──
+  - id: start_controller
+    title: Start the controller, which is down
+    run: { targets: controller, service: kafka_controller, do: start }
+    require: size(controllers.filter(n, n.serving)) >= quorum(controllers)
+    timeout: 2m
+    retry: { attempts: 2, backoff: fixed, initial: 10s }
+    verify: { kafka: { ask: [quorum] }, expect: result.serving, every: 2s }
+    if_failed: hand_over
+    if_refused: controller_refused
+    next: controller_settles
+  - id: restart_controller
+    title: Restart the controller, which responds but is not serving
+    run: { targets: controller, service: kafka_controller, do: restart }
+    require: size(controllers.filter(n, n.serving && n.name != parameters.node)) >= quorum(controllers)
+    timeout: 5m
+    verify: { kafka: { ask: [quorum] }, expect: result.serving, every: 2s }
+    if_failed: hand_over
+    if_refused: controller_refused
+  - id: controller_settles
+    pause: parameters.settle_time
+  - id: controller_still_serves
+    wait: { targets: controller, kafka: { ask: [quorum] }, until: result.serving, every: 2s, consecutive: 3 }
     timeout: 1m
     if_failed: hand_over
     next: announce
@@ -231,11 +292,11 @@ steps:
   - id: start_broker
     title: Start the broker, which is down
     run: { targets: broker, service: kafka, do: start }
-    # A broker that starts without a quorum blocks and exits. The run also stops if another broker has failed.
+    # A broker that starts without a quorum blocks and exits. The run also stops if all other brokers have failed.
     require: >-
       (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
       && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
-      && brokers.filter(b, b != chosen[0]).all(b, b.serving)
+      && (size(brokers) == 1 || brokers.exists(b, b != chosen[0] && b.serving))
     timeout: 10m                           # after an unclean shutdown the port opens when the logs are recovered
     retry: { attempts: 2, backoff: fixed, initial: 30s }
     verify: { kafka: { ask: [metadata] }, expect: result.serving, every: 5s }
@@ -262,9 +323,9 @@ steps:
     notify:
       channels: [oncall]
       severity: warning
-      message: "No action taken on ${{ parameters.node }}: it is neither a ZooKeeper member nor a broker."
+      message: "No action taken on ${{ parameters.node }}: it is not a ZooKeeper member, a controller or a broker."
   - id: stop_here
-    finish: { outcome: escalated, message: neither a ZooKeeper member nor a broker }
+    finish: { outcome: escalated, message: "not a ZooKeeper member, a controller or a broker" }
 
   - id: not_this_one
     notify:
@@ -283,10 +344,19 @@ steps:
       severity: critical
       message: >-
         No action taken on ${{ parameters.node }}: ${{ size(ensemble) > 0 ? 'ZooKeeper has no quorum' : 'the controllers have no leader' }}, and a
-        broker that starts or restarts now would stay down. Restore the quorum first with
+        node that starts or restarts now could not join the cluster. Restore the quorum first with
         runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
   - id: stop_before_quorum
     finish: { outcome: escalated, message: the cluster has no quorum }
+
+  - id: controller_refused
+    notify:
+      channels: [oncall]
+      severity: critical
+      message: >-
+        The service of ${{ parameters.node }} was not started: ${{ run.reason }}. This needs a quorum of the other
+        controllers, SSH access and the service 'kafka_controller'.
+    next: give_up
 
   - id: hand_over
     notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }} of ${{ parameters.node }}: ${{ run.reason }}" }

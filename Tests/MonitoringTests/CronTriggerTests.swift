@@ -41,6 +41,17 @@ import Testing
         Instant(milliseconds: count * 60_000)
     }
 
+    @Test(arguments: [(RunOutcome.succeeded, [false, false, false]), (.failed, [false, true])])
+    func `only unsuccessful scheduled runs count towards the circuit breaker`(outcome: RunOutcome, asked: [Bool]) throws
+    {
+        var watching = MonitorFixture([try Self.plan(#"{ cron: "*/15 * * * *" }"#)], at: Self.minute(1))
+        for run in 1...3 {
+            watching.wait(.minutes(15))
+            watching.end(run, outcome)
+        }
+        #expect(watching.launches.map(\.plan.hasEntryGate) == asked)
+    }
+
     @Test func `a cron trigger starts its runbook once per scheduled time`() throws {
         var watching = MonitorFixture(
             [try Self.plan(#"{ cron: "*/20 * * * *" }"#)],

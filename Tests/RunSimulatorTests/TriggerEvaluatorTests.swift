@@ -10,7 +10,7 @@ import Testing
 @Suite struct TriggerEvaluatorTests {
     static let mostAreDown = "size(brokers.filter(b, b.health == 'down')) * 2 > size(brokers)"
 
-    static func watch(_ condition: String = Self.mostAreDown, holdsFor: String = "30s") throws -> TriggerEvaluator {
+    static func watch(_ condition: String = Self.mostAreDown, holdsFor: String = "30s") throws -> WholeTrigger {
         let plan = try SimulationFixture.plan(
             text: """
                 runbook: watched
@@ -26,13 +26,14 @@ import Testing
                 """
         )
         let nodes = (1...3).map { Node(name: NodeName("b\($0)"), host: "b\($0)", roles: ["kafka_broker"]) }
-        return TriggerEvaluator(
+        let evaluator = TriggerEvaluator(
             trigger: try #require(plan.triggers.first),
             of: plan,
             parameters: [:],
             inventory: Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: []),
             staleAfter: .seconds(60)
         )
+        return WholeTrigger(evaluator: evaluator)
     }
 
     static func at(_ seconds: Int64) -> Instant {
@@ -56,7 +57,8 @@ import Testing
         #expect(watch.clockReached(at: Self.at(39)) == holding)
         #expect(watch.clockReached(at: Self.at(40)) == .fired(since: Self.at(10)))
         #expect(watch.wakeAt == nil)
-        #expect(watch.observe(Self.reports("up", "down", "down"), at: Self.at(50)) == .spent(since: Self.at(10)))
+        #expect(watch.observe(Self.reports("up", "down", "down"), at: Self.at(50)) == .fired(since: Self.at(10)))
+        #expect(watch.evaluator.evaluate(at: Self.at(55)).isEmpty)
         #expect(watch.observe(Self.reports("up", "up", "down"), at: Self.at(60)) == .quiet)
         _ = watch.observe(Self.reports("down", "down", "down"), at: Self.at(70))
         #expect(watch.clockReached(at: Self.at(100)) == .fired(since: Self.at(70)))
@@ -151,19 +153,30 @@ import Testing
     /// A condition that keeps holding fires once, and an unknown condition has a reason.
     private static func kind(_ finding: TriggerEvaluator.Finding) -> String {
         switch finding {
-        case .fired, .spent: "holds"
+        case .fired: "holds"
         case .unknown(let reason): "unknown: \(reason)"
         case .quiet, .holding: "\(finding)"
         }
     }
 }
 
-extension TriggerEvaluator {
+/// The evaluator of a trigger without `for_each`, and its last finding.
+struct WholeTrigger {
+    var evaluator: TriggerEvaluator
+    var finding = TriggerEvaluator.Finding.quiet
+
+    var wakeAt: Instant? { self.evaluator.wakeAt }
+
+    mutating func clockReached(at moment: Instant) -> TriggerEvaluator.Finding {
+        self.finding = self.evaluator.evaluate(at: moment).last?.finding ?? self.finding
+        return self.finding
+    }
+
     /// Records the reports of some nodes, with their health included in the facts.
-    fileprivate mutating func observe(_ reports: [ProbeReport], at moment: Instant) -> Finding {
+    mutating func observe(_ reports: [ProbeReport], at moment: Instant) -> TriggerEvaluator.Finding {
         for report in reports {
             if let node = report.target {
-                self.see(node, report.facts, health: report.facts["health"], at: moment)
+                self.evaluator.see(node, report.facts, health: report.facts["health"], at: moment)
             }
         }
         return self.clockReached(at: moment)

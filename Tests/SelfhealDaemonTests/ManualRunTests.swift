@@ -13,6 +13,7 @@ import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
 import SocketAPI
+import TestSupport
 import Testing
 
 /// Tests manual runs that are submitted to a daemon over its socket.
@@ -77,6 +78,28 @@ import Testing
         let why = try await line.send(.why(runbook: "write_down"))
         #expect(why.text.contains("requested run \(binding.run)"), "\(why)")
         try await service.stop()
+    }
+
+    @Test func `after a restart, a manual run's cooldown still applies only to its own parameters`() async throws {
+        let directory = try Service.directory()
+        let triggers = "- { webhook: told, parameters: { event: event_id }, cooldown: 1h }"
+        let first = try await Service(directory, triggers: triggers)
+        _ = try await self.ask(first, Service.runbook(directory, triggers: triggers).source, ["event": .string("a")])
+        try await first.stop()
+        let second = try await Service(directory, triggers: triggers)
+        for event in ["a", "b"] {
+            let headers = ["Authorization": "Bearer \(Service.token)"]
+            _ = try await RawClient.post(
+                port: second.port,
+                "/webhooks/told",
+                #"{"event_id":"\#(event)"}"#,
+                headers: headers
+            )
+        }
+        _ = try await Service.wait("ran for b") { Service.ledger(directory).contains("b") ? true : nil }
+        try await second.stop()
+        #expect(Service.ledger(directory) == ["a", "b"])
+        try FileManager.default.removeItem(atPath: directory)
     }
 
     @Test func `an invalid request is refused with the reason, and nothing is stored`() async throws {

@@ -107,6 +107,36 @@ import Testing
         try FileManager.default.removeItem(atPath: directory)
     }
 
+    @Test func `a recovery with other labels ends a waiting webhook for good, and counts once`() async throws {
+        let directory = try Service.directory()
+        let window = "maintenance: [{ from: 2020-01-01 00:00, to: 2099-01-01 00:00 }]"
+        let first = try await Service(directory, watch: window)
+        let messages = [
+            ("a", "Triggered", "accepted 1, duplicate 0, resolved 0"),
+            ("b", "Triggered", "accepted 1, duplicate 0, resolved 0"),
+            ("c", "Recovered", "accepted 0, duplicate 0, resolved 0"),
+            ("a", "Recovered", "accepted 0, duplicate 0, resolved 1"),
+            ("a", "Recovered", "accepted 0, duplicate 0, resolved 0"),
+        ]
+        func post(_ event: String, _ state: String, to service: Service) async throws -> String {
+            let body = #"{"event_id":"\#(event)","alert_transition":"\#(state)","date":"\#(UUID())"}"#
+            let headers = ["Authorization": "Bearer \(Service.token)"]
+            return try await RawClient.post(port: service.port, "/webhooks/told", body, headers: headers).text
+        }
+        for (event, state, answer) in messages {
+            #expect(try await post(event, state, to: first) == answer + "\n")
+        }
+        try await first.stop()
+        let second = try await Service(directory)
+        try await Self.wait(for: ["b"], in: directory)
+        for count in [1, 0] {
+            #expect(try await post("b", "Recovered", to: second) == "accepted 0, duplicate 0, resolved \(count)\n")
+        }
+        try await second.stop()
+        #expect(Service.ledger(directory) == ["b"])
+        try FileManager.default.removeItem(atPath: directory)
+    }
+
     @Test func `a webhook requires its token`() async throws {
         let directory = try Service.directory()
         let service = try await Service(directory)

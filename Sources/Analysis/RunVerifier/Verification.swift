@@ -200,6 +200,18 @@ package struct Verification: Sendable {
         return names.compactMap(rules.index)
     }
 
+    /// Returns the voters of the quorum that a run for one node does not concern, if there are ZooKeeper and KRaft.
+    ///
+    /// A real cluster has only one of them, and failures of both would multiply the initial states.
+    private static func otherQuorum(_ binding: RunBinding) -> [NodeName] {
+        let members = binding.inventory.nodes.filter { $0.has(.zookeeper) }.map(\.name)
+        let controllers = binding.inventory.nodes.filter { $0.roles == [RoleTraits.kraftController.name] }.map(\.name)
+        guard !members.isEmpty, binding.plan.triggers.contains(where: { $0.forEach != nil }) else {
+            return []
+        }
+        return binding.parameters.values.contains { controllers.contains(NodeName($0.text)) } ? members : controllers
+    }
+
     /// Returns each node's possible initial states.
     ///
     /// Nodes that a trigger reads may be in any state, and the others are healthy. Without a trigger, the members of
@@ -211,9 +223,11 @@ package struct Verification: Sendable {
     ) -> [[Assumptions.InitialState]] {
         var runState = RunSearchState(binding)
         try? runState.handle(.started, PropertyRules(binding.plan))
+        let spared = self.otherQuorum(binding)
         let triggering = binding.plan.triggers.flatMap { trigger in
-            trigger.condition.cel.freeNames.flatMap { runState.machine.nodes(selectedBy: $0) }
-        }
+            (trigger.condition.cel.freeNames + (trigger.forEach?.nodes.cel.freeNames ?? []))
+                .flatMap { runState.machine.nodes(selectedBy: $0) }
+        }.filter { !spared.contains($0) }
         var choices = rules.kinds.enumerated().map { index, kind -> [Assumptions.InitialState] in
             let isMember = kind == .member || !rules.declaredVoters(for: index).isEmpty
             let isSuspect = triggering.isEmpty ? isMember : triggering.contains(rules.name(index))

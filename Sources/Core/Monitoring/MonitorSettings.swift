@@ -36,6 +36,8 @@ package struct MonitorSettings: Hashable, Settings {
     /// The percentage of down nodes above which only a runbook with `mass_failure: true` may start, and only with
     /// approval.
     package var panicThreshold = 40
+    /// Whether a trigger with `for_each` needs approval to start a run while several of the runbook's nodes are down.
+    package var asksIfSeveralDown = true
 
     /// The maximum number of triggered runs, of all runbooks, that may start within `limitWindow`.
     package var limit = 20
@@ -155,6 +157,12 @@ extension MonitorSettings {
             .int(0...100),
             \Self.panicThreshold,
             "If more than this percentage of a runbook's nodes are down, it starts only with 'mass_failure: true' and an approval."
+        ),
+        Key(
+            "ask_if_several_down",
+            .bool,
+            \Self.asksIfSeveralDown,
+            "Whether a trigger with 'for_each' needs an approval to start a run while several of the runbook's nodes are down."
         ),
         Key("limit", .table(limitKeys), "The rate limit on triggered runs of all runbooks together."),
         Key("brake", .table(circuitBreakerKeys), "The circuit breaker for repeated runs of one runbook."),

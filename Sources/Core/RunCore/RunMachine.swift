@@ -81,8 +81,12 @@ package struct RunMachine: Hashable, Sendable {
             throw ReplayError("the run was started twice")
         case (.running, .cancelRequested(let person, let because, _)):
             self.cancel(by: person, because: because)
-        // This is informational. The run's own probes, or an operator, decide whether it matters.
-        case (.running, .triggerCleared): break
+        case (.running, .triggerCleared):
+            // The runbook decides whether this matters. Only a pause reacts at once.
+            self.context.isTriggerResolved = true
+            if self.context.plan.states.contains(where: { $0.state.triggerGuardOfPause != nil }) {
+                self.move { $0.handle(.clockReached(at: $1.now), &$1) }
+            }
         case (.running, .resumed):
             self.move { runbook, context in runbook.resume(&context) }
         case (.running, _):

@@ -142,6 +142,8 @@ extension Diagnostic {
             switch key {
             case "for" where trigger == "cron": "a schedule fires at a point in time, so it has no duration"
             case "for": "set the delay in the sender; in Prometheus, use 'for:' in the alerting rule"
+            case "for_each" where trigger == "cron": "use a 'for_each' step to act on each node"
+            case "for_each": "alerts and webhooks with different 'parameters' already start separate runs"
             case "times": "the schedule already defines how often it fires"
             case "same": "'same' lists the labels that must be equal in two alerts or webhooks"
             case "timezone", "catch_up": "it applies only to a schedule, such as 'cron: \"30 3 * * sun\"'"

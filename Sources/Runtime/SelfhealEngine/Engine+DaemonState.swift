@@ -49,7 +49,7 @@ extension Engine {
                 if run.isForCondition {
                     run.subject = plans.first { $0.runbook == summary.runbook }?.concern { given[$0]?.stringValue }
                 }
-                for member in isOver ? [] : given.members ?? [] {
+                for member in isOver && run.person == nil ? [] : given.members ?? [] {
                     run.parameters[member.name] = member.value.stringValue.map(Fact.string)
                 }
                 run.hasLeftDoubt = summary.state == RunState.endedInDoubt.rawValue

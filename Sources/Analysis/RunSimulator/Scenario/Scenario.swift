@@ -381,6 +381,7 @@ extension Scenario {
         package var cooldown: Milliseconds
         package var concurrentRuns: Int
         package var panicThreshold: Int
+        package var asksIfSeveralDown: Bool
         /// How long monitoring continues after a run has ended, to see what starts next.
         package var afterwards = Milliseconds.zero
         /// The alerts that arrive during the scenario.
@@ -392,6 +393,7 @@ extension Scenario {
             self.cooldown = settings.cooldown
             self.concurrentRuns = settings.concurrentRuns
             self.panicThreshold = settings.panicThreshold
+            self.asksIfSeveralDown = settings.asksIfSeveralDown
         }
     }
 
@@ -415,6 +417,7 @@ extension Scenario {
         settings.cooldown = watch.cooldown
         settings.concurrentRuns = watch.concurrentRuns
         settings.panicThreshold = watch.panicThreshold
+        settings.asksIfSeveralDown = watch.asksIfSeveralDown
         return settings
     }
 }

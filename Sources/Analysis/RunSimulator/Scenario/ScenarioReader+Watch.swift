@@ -18,6 +18,7 @@ extension ScenarioReader {
         watch.cooldown = fields.limitedDuration("cooldown") ?? watch.cooldown
         watch.concurrentRuns = fields.int("concurrent_runs").map { Int($0) } ?? watch.concurrentRuns
         watch.panicThreshold = fields.int("panic_threshold").map { Int($0) } ?? watch.panicThreshold
+        watch.asksIfSeveralDown = fields.bool("ask_if_several_down") ?? watch.asksIfSeveralDown
         watch.afterwards = fields.limitedDuration("afterwards") ?? watch.afterwards
         if let ask = fields.take("ask") {
             self.ask(ask, &watch)

@@ -142,10 +142,12 @@ extension Simulation {
         }
     }
 
+    private static let oneRunAtATime = "a simulation executes one run at a time"
+
     private mutating func start(_ launch: Launch) {
         let runbook = launch.plan.runbook
         guard self.machine == nil else {
-            let reason = "a simulation executes one run at a time"
+            let reason = Self.oneRunAtATime
             self.reportToMonitor(.startFailed(runbook: runbook, subject: launch.subject, reason: reason, at: self.now))
             return
         }
@@ -153,6 +155,8 @@ extension Simulation {
         let run: RunID = number == 1 ? "rehearsal" : RunID("rehearsal-\(number)")
         self.watch?.runCount = number
         self.watch?.lastEnd = nil
+        // The firings of other nodes then wait for this run, as they would for its lock.
+        self.watch?.machine.lockConflicts[runbook] = Self.oneRunAtATime
         self.note(.trigger, "fired: \(runbook) starts\(launch.plan == self.plan ? "" : " if approved")")
         self.reportToMonitor(.runBegan(run, runbook: runbook, subject: launch.subject, at: self.now))
         self.start(run, of: launch.plan, launch.parameters)
@@ -179,7 +183,9 @@ extension Simulation {
         case .sighted: self.note(.monitor, "more than half of the nodes are reachable again")
         case .flapping(_, let text): self.note(.monitor, text)
         case .steady(let node): self.note(.monitor, target: node, "has stopped flapping")
-        case .cleared(_, let text): self.note(.trigger, "\(text); the run continues")
+        case .cleared(_, let text):
+            self.note(.trigger, "\(text); the run continues")
+            self.handle(.triggerCleared(what: text, at: self.now))
         case .missed(_, let text), .withdrawn(_, let text), .expired(_, _, let text): self.note(.trigger, text)
         case .frozen(let freeze): self.note(.trigger, freeze.text)
         case .thawed(let person): self.note(.trigger, "\(person) lifts the freeze")
@@ -246,6 +252,7 @@ extension Simulation {
         self.runWakesAt = nil
         self.watch?.isAsking = false
         self.watch?.hasActed = false
+        self.watch?.machine.lockConflicts = [:]
         self.healthChecks = [:]
         for inProgress in self.acts.values {
             self.release(inProgress.ticket, wasSent: !inProgress.report.wasNeverSent)

@@ -51,38 +51,37 @@ extension Simulation {
         self.quiet.see(place, facts, health)
         self.watchTriggers { watch, now in
             watch.see(node, facts, health: health, at: now)
-            return watch.clockReached(at: now)
+            return watch.evaluate(at: now)
         }
     }
 
     mutating func watchClock() {
-        self.watchTriggers { watch, now in watch.clockReached(at: now) }
+        self.watchTriggers { watch, now in watch.evaluate(at: now) }
     }
 
     // MARK: Triggers
 
-    private mutating func watchTriggers(_ body: (inout TriggerEvaluator, Instant) -> TriggerEvaluator.Finding) {
+    private mutating func watchTriggers(_ body: (inout TriggerEvaluator, Instant) -> [TriggerEvaluator.Change]) {
         for index in self.watches.indices {
-            let finding = body(&self.watches[index], self.now)
-            self.record(finding, of: index)
-            if case .fired = finding {
-                self.fire(giving: self.watches[index].parameters)
-                return
+            for change in body(&self.watches[index], self.now) {
+                self.record(change, of: index)
+                if case .fired = change.finding {
+                    self.fire(giving: change.parameters ?? [:])
+                    return
+                }
             }
         }
     }
 
-    private mutating func record(_ finding: TriggerEvaluator.Finding, of index: Int) {
-        let last = self.findings[index]
-        guard finding != last else {
-            return
-        }
-        self.findings[index] = finding
+    private mutating func record(_ change: TriggerEvaluator.Change, of index: Int) {
+        let last = self.findings[index].updateValue(change.finding, forKey: change.instance) ?? .quiet
         let trigger = self.watches[index].trigger
-        switch (last, finding) {
-        case (_, .holding): self.note(.trigger, "'\(trigger.condition.text)' is true; pending for \(trigger.holdsFor)")
-        case (.holding, .quiet): self.note(.trigger, "the condition is no longer true")
-        case (.holding, .unknown(let reason)): self.note(.trigger, "the condition became unknown: \(reason)")
+        let node = self.watches[index].node(of: change.instance).map { " for \($0)" } ?? ""
+        switch (last, change.finding) {
+        case (_, .holding):
+            self.note(.trigger, "'\(trigger.condition.text)' is true\(node); pending for \(trigger.holdsFor)")
+        case (.holding, .quiet): self.note(.trigger, "the condition is no longer true\(node)")
+        case (.holding, .unknown(let reason)): self.note(.trigger, "the condition became unknown\(node): \(reason)")
         default: break
         }
     }

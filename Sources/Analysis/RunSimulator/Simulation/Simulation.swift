@@ -72,8 +72,8 @@ package struct Simulation {
     var runWakesAt: Instant?
     var runs: [SimulationResult.Run] = []
     var watches: [TriggerEvaluator] = []
-    /// The last finding of each trigger.
-    var findings: [TriggerEvaluator.Finding] = []
+    /// The last finding of each instance of each trigger.
+    var findings: [[TriggerEvaluator.Instance: TriggerEvaluator.Finding]] = []
     var monitor: HealthModel
     var monitored: MonitoredNodes
     /// The simulated daemon, if the scenario has one.
@@ -280,7 +280,7 @@ package struct Simulation {
             self.beginWatch()
             return
         case .onTrigger:
-            self.findings = self.plan.triggers.map { _ in .quiet }
+            self.findings = self.plan.triggers.map { _ in [:] }
             self.watches = self.plan.triggers.map { trigger in
                 TriggerEvaluator(
                     trigger: trigger,
@@ -432,12 +432,13 @@ package struct Simulation {
         if let decision = self.watch?.machine.decision(on: self.plan.runbook), decision.kind != .quiet {
             return decision.reason
         }
-        return switch self.findings.first(where: { $0 != .quiet }) {
+        let findings = self.findings.flatMap { $0.sorted { $0.key < $1.key }.map(\.value) }
+        return switch findings.first(where: { $0 != .quiet }) {
         case .unknown(let reason): "the trigger's condition is unknown: \(reason)"
         case .holding(let since, let until):
             "the trigger's condition has been true since T+\(since.sinceStart) and would fire at "
                 + "T+\(until.sinceStart)"
-        case .quiet, .fired, .spent, nil: "the trigger's condition is false"
+        case .quiet, .fired, nil: "the trigger's condition is false"
         }
     }
 

@@ -11,7 +11,11 @@ package struct Alert: Hashable, Sendable {
     package let name: String
     /// The labels, sorted by their unique names.
     package let labels: [PlanAlert.Pair]
-    package let isFiring: Bool
+    package private(set) var isFiring: Bool
+    /// The label whose value marks a webhook as a recovery, such as `state` for `state: ok`.
+    ///
+    /// It is `nil` for `status: resolved`, which cannot mean anything else.
+    package internal(set) var recoveryLabel: String?
     /// The start time reported by the sender.
     ///
     /// The same alert with a new start time is a new incident.
@@ -34,6 +38,13 @@ package struct Alert: Hashable, Sendable {
         let pairs = JSON.array(self.labels.flatMap { [.string($0.name), .string($0.value)] })
         let digest = ContentDigest(ofCanonical: .array([.string(kind.rawValue), .string(name), pairs]))
         self.subject = (kind == .cron ? Self.cronPrefix : "") + String(digest.hexadecimal.prefix(32))
+    }
+
+    /// Returns the same alert as firing or resolved.
+    package func marked(isFiring: Bool) -> Alert {
+        var alert = self
+        (alert.isFiring, alert.recoveryLabel) = (isFiring, nil)
+        return alert
     }
 
     /// Whether this resolution applies to the incident that started at `began`.
@@ -137,10 +148,11 @@ package struct AcceptedAlert: Hashable, Sendable {
 }
 
 extension Plan {
-    /// Returns the subject of a condition-triggered run with these parameters, or `nil` unless every condition passes
-    /// parameters.
+    /// Returns the subject of a condition-triggered run with these parameters, or `nil` if a condition passes no
+    /// parameters and none has `for_each`.
     package func concern(ofConditionWith parameter: (_ name: String) -> String?) -> String? {
-        guard !self.triggers.isEmpty, self.triggers.allSatisfy({ $0.parameters != nil }) else {
+        let isForEachNode = self.triggers.contains { $0.forEach != nil }
+        guard isForEachNode || !self.triggers.isEmpty && self.triggers.allSatisfy({ $0.parameters != nil }) else {
             return nil
         }
         let names = Set(self.triggers.flatMap { $0.parameters ?? [] }.map(\.name))

@@ -159,9 +159,12 @@ struct AlertQueue: Hashable, Sendable {
     /// Removes and returns the waiting alerts that `alerts` resolve.
     mutating func remove(endedBy alerts: [Alert]) -> [Waiting] {
         let ends = Dictionary(grouping: alerts, by: \.subject)
+        let webhooks = alerts.filter { $0.kind == .webhook }
         return self.lines.keys.sorted().flatMap { runbook in
             self.remove(for: runbook) { waiting in
-                ends[waiting.subject]?.contains { $0.ends(incidentStart: waiting.accepted.alert.began) } ?? false
+                let firing = waiting.accepted.alert
+                return ends[waiting.subject]?.contains { $0.ends(incidentStart: firing.began) } ?? false
+                    || webhooks.contains { $0.isRecovery(of: firing, for: waiting.trigger) }
             }
         }
     }

@@ -187,17 +187,26 @@ package enum AlertReader {
 
     /// Parses a webhook body.
     ///
-    /// Every top-level string, number and Boolean becomes a label.
+    /// Every top-level string, number and Boolean becomes a label. A nested one does so only if `paths` names it, as in
+    /// `monitor.name`, or if it is one of the ``WebhookFields``, because senders include passwords in nested objects.
     ///
-    /// `status: resolved` resolves the alert with the same labels. Deliveries with the same `identifier` are
-    /// duplicates.
-    package static func webhook(_ name: String, _ body: [UInt8], identifier: String) throws(Refusal) -> Alert {
+    /// Deliveries with the same `identifier` are duplicates.
+    package static func webhook(
+        _ name: String,
+        _ body: [UInt8],
+        identifier: String,
+        paths: [String] = []
+    ) throws(Refusal) -> Alert {
         var labels: [String: String] = [:]
-        var isFiring = true
-        for member in body.isEmpty ? [] : try self.object(body).members ?? [] {
+        var isFiring: Bool?
+        let json = body.isEmpty ? JSON.object([]) : try self.object(body)
+        for path in WebhookFields.nestedPaths + paths where path.contains(".") {
+            labels[path] = WebhookFields.text(at: path, in: json)
+        }
+        for member in json.members ?? [] {
             switch member.value {
-            case .string(let text) where member.name == "status":
-                isFiring = text != "resolved"
+            case .string(let text) where member.name == "status" && (text == "resolved" || text == "firing"):
+                isFiring = text == "firing"
             case .string(let text): labels[member.name] = text
             case .int(let number): labels[member.name] = "\(number)"
             case .bool(let value): labels[member.name] = "\(value)"
@@ -208,7 +217,16 @@ package enum AlertReader {
             }
         }
         try self.check(labels, "the body")
-        return Alert(kind: .webhook, name: name, labels: labels, isFiring: isFiring, began: identifier)
+        let marker = isFiring == nil ? WebhookFields.recoveryLabel(among: labels) : nil
+        var alert = Alert(
+            kind: .webhook,
+            name: name,
+            labels: labels,
+            isFiring: isFiring ?? (marker == nil),
+            began: identifier
+        )
+        alert.recoveryLabel = marker
+        return alert
     }
 
     private static func json(_ body: [UInt8]) throws(Refusal) -> JSON {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunPlan
 import RunVocabulary
 
@@ -38,11 +39,18 @@ struct GuardRails {
         var limitWindow: Milliseconds?
         /// The parameters for the run, which may select its nodes.
         var given: [String: Fact]
+        /// The texts of the parameters that tell one subject from another, which excludes constants.
+        private let identity: [String: String]
+        /// Whether its trigger has `for_each`.
+        private(set) var isForEachNode = false
 
         init(_ firing: WatchedRunbook.Firing) {
             let trigger = firing.trigger
             self.subject = firing.subject
             self.given = firing.parameters
+            let constants = (trigger.parameters ?? []).filter(\.value.cel.freeNames.isEmpty).map(\.name)
+            self.identity = firing.parameters.filter { !constants.contains($0.key) }.mapValues(\.text)
+            self.isForEachNode = trigger.forEach != nil
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow
@@ -52,13 +60,23 @@ struct GuardRails {
             let trigger = waiting.trigger
             self.subject = waiting.concern
             self.given = waiting.values.mapValues(Fact.string)
+            self.identity = waiting.values
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow
         }
 
+        /// Whether a run counts for this cause's cooldown, circuit breaker and check for unfinished runs.
+        ///
+        /// A manual run has no subject, so its parameters are compared. It may list several values, separated by commas.
         func concerns(_ run: KnownRun) -> Bool {
-            self.subject == nil || run.subject == nil || run.subject == self.subject
+            guard self.subject != nil, run.person != nil else {
+                return self.subject == nil || run.subject == nil || run.subject == self.subject
+            }
+            return self.identity.allSatisfy { name, value in
+                run.parameters[name].map { $0.text == value || $0.text.split(separator: ",").contains(value[...]) }
+                    ?? true
+            }
         }
     }
 
@@ -122,6 +140,27 @@ struct GuardRails {
         }
     }
 
+    /// Returns the first firing that is not deferred or already has a run, or else the oldest one.
+    ///
+    /// A mass failure causes thousands of firings, so a verdict that defers a whole trigger is computed only once.
+    func nextFiring(
+        of runbook: WatchedRunbook,
+        at moment: Instant,
+        existingRun: (WatchedRunbook.Firing) -> RunID?
+    ) -> (firing: WatchedRunbook.Firing, verdict: Verdict, isFree: Bool)? {
+        var oldest: (firing: WatchedRunbook.Firing, verdict: Verdict, isFree: Bool)?
+        var deferredTriggers: Set<Int> = []
+        for firing in runbook.firings where firing.run != nil || !deferredTriggers.contains(firing.index) {
+            let verdict = self.verdict(on: runbook, Cause(firing), at: moment)
+            guard case .hold(_, _, let onlySubject) = verdict, existingRun(firing) == nil else {
+                return (firing, verdict, true)
+            }
+            oldest = oldest ?? (firing, verdict, false)
+            deferredTriggers.formUnion(onlySubject ? [] : [firing.index])
+        }
+        return oldest
+    }
+
     func verdict(on runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict {
         if let hold = self.blanketHold(of: runbook, at: moment) ?? self.holdForOtherRuns(runbook, cause)
             ?? self.concurrencyHold(at: moment)
@@ -144,7 +183,12 @@ struct GuardRails {
         if case .busy(let text) = load {
             return .hold(because: text, until: nil)
         }
-        let verdict = self.verdict(on: runbook, given: cause.given, after: recentOccurrences)
+        let verdict = self.verdict(
+            on: runbook,
+            given: cause.given,
+            after: recentOccurrences,
+            asksIfSeveralDown: cause.isForEachNode && self.settings.asksIfSeveralDown
+        )
         if case .unknown(let text) = load, verdict == .start {
             return .ask(because: text)
         }
@@ -160,7 +204,7 @@ struct GuardRails {
             return .hold(
                 because: "its run \(own.run) is still in progress",
                 until: nil,
-                onlySubject: own.subject != nil
+                onlySubject: own.subject != nil || own.person != nil && cause.subject != nil
             )
         }
         if cause.subject == nil, self.isStarting(runbook.name) {
@@ -342,7 +386,8 @@ struct GuardRails {
     private func verdict(
         on runbook: WatchedRunbook,
         given: [String: Fact],
-        after recentOccurrences: [KnownRun]
+        after recentOccurrences: [KnownRun],
+        asksIfSeveralDown: Bool = false
     ) -> Verdict {
         let (down, size) = self.worstCluster(among: runbook.company(given: given))
         // A single failure is never a mass failure, however small the group.
@@ -358,6 +403,9 @@ struct GuardRails {
         case .automatic:
             if isPanic {
                 return .ask(because: share)
+            }
+            if asksIfSeveralDown, down > 1 {
+                return .ask(because: "\(down) of its \(size.counted("node")) are down, which may have a common cause")
             }
             if let objection = runbook.objection {
                 return .ask(because: objection)
@@ -390,10 +438,17 @@ struct GuardRails {
                 && (self.runs[place].hasActed
                     || self.runs[place].outcome != .notNeeded && self.runs[place].outcome != .cancelled)
                 && self.runs[place].runbook == name && cause.concerns(self.runs[place])
-        }.map { self.runs[$0] }
+        }.map { self.runs[$0] }.filter { !$0.isSuccessfulScheduledRun }
     }
 
     private static func list(_ runs: [KnownRun]) -> String {
         runs.map(\.run.text).joined(separator: ", ")
+    }
+}
+
+extension KnownRun {
+    /// A schedule is meant to repeat, so such a run is no sign of a problem that keeps returning.
+    fileprivate var isSuccessfulScheduledRun: Bool {
+        self.alert?.hasPrefix(Alert.cronPrefix) == true && (self.outcome == .succeeded || self.outcome == .notNeeded)
     }
 }

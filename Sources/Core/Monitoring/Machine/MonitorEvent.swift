@@ -36,7 +36,15 @@ package enum MonitorEvent: Hashable, Sendable {
     /// An operator requests a run.
     ///
     /// `isAnyway` allows it while another run of the runbook is active.
-    case asked(RunID, runbook: String, by: PersonName, isAnyway: Bool, locks: [String] = [], at: Instant)
+    case asked(
+        RunID,
+        runbook: String,
+        by: PersonName,
+        isAnyway: Bool,
+        locks: [String] = [],
+        parameters: [String: Fact] = [:],
+        at: Instant
+    )
     /// The load queries returned.
     case loadRead(LoadReading)
     case froze(Freeze, at: Instant)
@@ -49,7 +57,7 @@ package enum MonitorEvent: Hashable, Sendable {
             .runWaits(_, _, let at),
             .runInDoubt(_, _, let at),
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
-            .asked(_, _, _, _, _, let at), .froze(_, let at),
+            .asked(_, _, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
             at
         case .loadRead(let reading): reading.at
@@ -255,7 +263,7 @@ package struct KnownRun: Hashable, Sendable {
     /// Whether the run ended with a command in doubt, and whether an operator has resolved it since.
     package var hasLeftDoubt = false
     var isSettled = false
-    /// The run's parameters, kept while it waits for approval to start.
+    /// The parameters of a manual run, or of one that waits for approval to start.
     package var parameters: [String: Fact] = [:]
     /// The subject of an alert-triggered run, derived from the parameters that the alert supplied.
     package var subject: String?

@@ -8,21 +8,21 @@ import RunVocabulary
 extension MonitorMachine {
     /// Acts on the first firing that is not deferred, so that one subject's cooldown does not block the others.
     mutating func evaluateFirings(_ index: Int) {
+        guard self.runbooks[index].mayReviewFirings() else {
+            return
+        }
         let runbook = self.runbooks[index]
-        let verdicts = runbook.firings.map {
-            ($0, self.guardRails.verdict(on: runbook, GuardRails.Cause($0), at: self.now))
-        }
-        let free = verdicts.first {
-            if case .hold = $1 { self.runAlreadyHealing(runbook.name, $0) != nil } else { true }
-        }
-        guard let (firing, verdict) = free ?? verdicts.first else {
+        let next = self.guardRails.nextFiring(of: runbook, at: self.now) { self.runAlreadyHealing(runbook.name, $0) }
+        guard let (firing, verdict, isFree) = next else {
             return
         }
         let held = self.now.elapsed(since: firing.since).rounded
         let reason = "'\(firing.trigger.condition.text)' has been true for \(held)\(firing.parameterText)"
-        if free != nil {
+        if isFree {
             self.runbooks[index].spend(firing.place)
             self.holdUntil[runbook.name] = nil
+        } else {
+            self.runbooks[index].deferFirings()
         }
         if let run = self.runAlreadyHealing(runbook.name, firing) {
             self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was already started for it"))

@@ -12,9 +12,10 @@ extension MonitorMachine {
         let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
         let flaps = self.flaps.flapping.intersection(scope).sorted { $0.text < $1.text }.prefix(Self.namesShown)
             .compactMap { self.flaps.text($0, self.settings) }
+        let nodes = self.runbooks.first { $0.name == runbook }?.nodeStates(at: self.now) ?? []
         let texts =
             [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
-            + self.alertCounts(of: runbook)
+            + self.alertCounts(of: runbook) + nodes
         return texts.isEmpty ? nil : texts.joined(separator: "; ")
     }
 

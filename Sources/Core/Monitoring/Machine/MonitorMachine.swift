@@ -316,8 +316,9 @@ package struct MonitorMachine: Hashable, Sendable {
             self.update(run) { ($0.hasActed, $0.hasLeftDoubt) = (hasActed, hasLeftDoubt) }
             self.runEnded(run, outcome)
         case .runSettled(let run, _): self.update(run) { $0.isSettled = true }
-        case .asked(let run, let runbook, let person, let isAnyway, let locks, _):
+        case .asked(let run, let runbook, let person, let isAnyway, let locks, let parameters, _):
             self.asked(for: run, of: runbook, by: person, isAnyway: isAnyway, locking: locks)
+            self.update(run) { $0.parameters = parameters }
         case .loadRead(let reading): self.load = reading
         case .froze(let freeze, _):
             self.freeze = freeze

@@ -12,7 +12,8 @@ struct InhibitRules: Hashable, Sendable {
     private struct Watched: Hashable, Sendable {
         let place: Int
         var watch: TriggerEvaluator
-        var holds = false
+        /// The instances whose condition is true.
+        var holding: Set<TriggerEvaluator.Instance> = []
     }
 
     private var watched: [Watched]
@@ -23,7 +24,9 @@ struct InhibitRules: Hashable, Sendable {
             guard case .condition(let condition) = unless?.sign else {
                 return nil
             }
-            return Watched(place: place, watch: watch(PlanTrigger(condition: condition, holdsFor: .zero)))
+            var trigger = PlanTrigger(condition: condition, holdsFor: .zero)
+            trigger.forEach = plan.triggers.indices.contains(place) ? plan.triggers[place].forEach : nil
+            return Watched(place: place, watch: watch(trigger))
         }
     }
 
@@ -39,16 +42,19 @@ struct InhibitRules: Hashable, Sendable {
 
     mutating func clockReached(at moment: Instant) {
         for index in self.watched.indices {
-            switch self.watched[index].watch.clockReached(at: moment) {
-            case .fired, .spent: self.watched[index].holds = true
-            case .quiet, .unknown, .holding: self.watched[index].holds = false
+            for change in self.watched[index].watch.evaluate(at: moment) {
+                if case .fired = change.finding {
+                    self.watched[index].holding.insert(change.instance)
+                } else {
+                    self.watched[index].holding.remove(change.instance)
+                }
             }
         }
     }
 
     /// Whether the trigger at this index is currently known to be inhibited.
-    func hold(_ place: Int) -> Bool {
-        self.watched.contains { $0.place == place && $0.holds }
+    func hold(_ place: Int, instance: TriggerEvaluator.Instance = TriggerEvaluator.whole) -> Bool {
+        self.watched.contains { $0.place == place && $0.holding.contains(instance) }
     }
 }
 

@@ -14,7 +14,7 @@ struct OccurrenceCounter: Hashable, Sendable {
         var enough: Instant?
     }
 
-    private var counts: [Int: Count] = [:]
+    private(set) var counts: [Int: Count] = [:]
 
     subscript(trigger: Int) -> Count {
         get { self.counts[trigger] ?? Count() }

@@ -16,6 +16,8 @@ struct UnknownConditions: Hashable, Sendable {
     }
 
     private var open: [Int: Silence] = [:]
+    /// The time at which the next notification is due, as of the last ``update()``.
+    private(set) var dueAt: Instant?
 
     mutating func begin(_ condition: Int, timeLimit: Milliseconds, at moment: Instant) {
         if self.open[condition] == nil {
@@ -29,9 +31,9 @@ struct UnknownConditions: Hashable, Sendable {
         }
     }
 
-    /// The time at which the next notification is due.
-    var dueAt: Instant? {
-        self.open.isEmpty ? nil : self.open.values.lazy.filter { !$0.isNotified }.map { $0.since + $0.timeLimit }.min()
+    /// Recomputes ``dueAt`` after a batch of changes.
+    mutating func update() {
+        self.dueAt = self.open.values.lazy.filter { !$0.isNotified }.map { $0.since + $0.timeLimit }.min()
     }
 
     /// The oldest unknown condition that has not been reported.
@@ -41,8 +43,7 @@ struct UnknownConditions: Hashable, Sendable {
     }
 
     mutating func notify() {
-        for condition in self.open.keys {
-            self.open[condition]?.isNotified = true
-        }
+        self.open = self.open.mapValues { Silence(since: $0.since, timeLimit: $0.timeLimit, isNotified: true) }
+        self.dueAt = nil
     }
 }

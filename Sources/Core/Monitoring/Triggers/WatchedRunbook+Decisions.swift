@@ -7,60 +7,22 @@ import RunVocabulary
 
 /// Explains why a runbook has not started.
 extension WatchedRunbook {
-    /// The kind that ``idleDecision(at:)`` would return.
-    var idleKind: Decision.Kind {
-        guard self.patient.isEmpty else {
-            return .holding
-        }
-        var kind = Decision.Kind.quiet
-        for finding in self.findings {
-            switch finding {
-            case .holding: return .holding
-            case .unknown: kind = .unknown
-            case .quiet, .fired, .spent: break
-            }
-        }
-        return kind
-    }
+    /// The maximum number of nodes whose states are described.
+    private static let nodesShown = 5
 
     /// Returns the decision to report while nothing has fired.
     func idleDecision(at moment: Instant) -> Decision {
-        for (watch, finding) in zip(self.watches, self.findings) {
-            if case .holding(let since, let until) = finding {
-                let held = moment.elapsed(since: since)
-                return self.decision(
-                    .holding,
-                    at: moment,
-                    "'\(watch.trigger.condition.text)' is pending for \(held.rounded) of "
-                        + "\(watch.trigger.holdsFor) (\(until.elapsed(since: moment).rounded) left)"
-                )
-            }
+        let keys = self.states.keys.sorted()
+        let pending = keys.first { if case .holding? = self.states[$0]?.finding { true } else { false } }
+        let unknown = keys.first { if case .unknown? = self.states[$0]?.finding { true } else { false } }
+        if let key = pending ?? self.patient.keys.min() ?? unknown, let text = self.text(of: key, at: moment) {
+            return self.decision(self.idleKind, at: moment, text)
         }
-        if let (index, firedAt) = self.patient.min(by: { $0.key < $1.key }),
-            let unless = self.watches[index].trigger.unless
-        {
-            let rest = (firedAt + unless.within).elapsed(since: moment).rounded
-            let condition = self.watches[index].trigger.condition.text
-            return self.decision(
-                .holding,
-                at: moment,
-                "'\(condition)' is true; the run starts in \(rest) unless \(unless.words)"
-            )
-        }
-        for (watch, finding) in zip(self.watches, self.findings) {
-            if case .unknown(let reason) = finding {
-                return self.decision(
-                    .unknown,
-                    at: moment,
-                    "'\(watch.trigger.condition.text)' is unknown: \(reason)"
-                )
-            }
-        }
-        let conditions = self.watches.indices.map { index in
-            let trigger = self.watches[index].trigger
-            let counted = self.occurrences.text(index, trigger.times, at: moment)
-            return (counted ?? self.idleReason(of: index)).map { "'\(trigger.condition.text)' \($0)" }
-                ?? self.watches[index].explanation
+        let notable = Set(keys).union(self.occurrences.counts.keys).sorted()
+        let conditions = self.conditions.evaluators.indices.flatMap { index -> [String] in
+            let own = notable.filter { self.conditions.index(of: $0) == index }
+            let texts = own.lazy.compactMap { self.text(of: $0, at: moment) }.prefix(Self.nodesShown)
+            return texts.isEmpty ? [self.conditions.evaluators[index].explanation] : Array(texts)
         }
         let alerts = (self.plan.alerts ?? []).map {
             $0.kind == .cron ? "'\($0.text)' is not due" : "no '\($0.text)' is waiting"
@@ -68,17 +30,49 @@ extension WatchedRunbook {
         return self.decision(.quiet, at: moment, (conditions + alerts).joined(separator: ", "))
     }
 
-    /// Returns the reason that a true condition starts no run, or `nil` if it is not true.
-    private func idleReason(of index: Int) -> String? {
-        guard let since = self.watches[index].holdsSince else {
-            return nil
+    /// Describes the nodes for which a trigger with `for_each` is true or unknown, if there are several.
+    ///
+    /// A decision describes only one of them.
+    func nodeStates(at moment: Instant) -> [String] {
+        let keys = self.states.keys.filter { self.conditions.instance(of: $0) != TriggerEvaluator.whole }.sorted()
+        guard keys.count > 1 else {
+            return []
         }
-        let firedAt = since + self.watches[index].trigger.holdsFor
-        guard let unless = self.watches[index].trigger.unless, let called = self.inhibitedAt[index], called >= firedAt
-        else {
-            return "is true, and was already handled"
+        let more = keys.count > Self.nodesShown ? ["and \(keys.count - Self.nodesShown) more"] : []
+        return keys.prefix(Self.nodesShown).compactMap { self.text(of: $0, at: moment) } + more
+    }
+
+    /// Describes one condition, or returns `nil` if it is false and has no recent occurrences.
+    private func text(of key: ConditionSet.Key, at moment: Instant) -> String? {
+        let node = self.conditions.node(of: key).map { "for \($0), " } ?? ""
+        return self.state(of: key, at: moment).map {
+            "\(node)'\(self.conditions.trigger(of: key).condition.text)' \($0)"
         }
-        return "is true, but was inhibited by '\(unless.text)'"
+    }
+
+    private func state(of key: ConditionSet.Key, at moment: Instant) -> String? {
+        let trigger = self.conditions.trigger(of: key)
+        let counted = self.occurrences.text(key, trigger.times, at: moment)
+        switch self.states[key]?.finding {
+        case .quiet, nil: return counted
+        case .unknown(let reason): return "is unknown: \(reason)"
+        case .holding(let since, let until):
+            return "is pending for \(moment.elapsed(since: since).rounded) of \(trigger.holdsFor) "
+                + "(\(until.elapsed(since: moment).rounded) left)"
+        case .fired(let since):
+            if let firedAt = self.patient[key], let unless = trigger.unless {
+                let rest = (firedAt + unless.within).elapsed(since: moment).rounded
+                return "is true; the run starts in \(rest) unless \(unless.words)"
+            }
+            if self.fired.contains(key) {
+                return "is true, and its run waits to start"
+            }
+            guard let unless = trigger.unless, let last = self.lastInhibition(of: key), last >= since + trigger.holdsFor
+            else {
+                return counted ?? "is true, and was already handled"
+            }
+            return counted ?? "is true, but was inhibited by '\(unless.text)'"
+        }
     }
 
     func decision(_ kind: Decision.Kind, at moment: Instant, _ reason: String) -> Decision {

@@ -11,8 +11,9 @@ package struct WatchedRunbook: Hashable, Sendable {
     package let parameters: [String: Fact]
     /// The reason that it needs approval despite `autonomy: automatic`, or `nil` if its tests allow unattended runs.
     package var objection: String?
-    private(set) var watches: [TriggerEvaluator]
-    private(set) var findings: [TriggerEvaluator.Finding]
+    private(set) var conditions: ConditionSet
+    /// The conditions that are true or unknown.
+    private(set) var states: [ConditionSet.Key: ConditionState] = [:]
     /// The time at which its conditions were last evaluated.
     ///
     /// No trigger counts as resolved before then.
@@ -23,13 +24,19 @@ package struct WatchedRunbook: Hashable, Sendable {
     private let pause: Milliseconds
     /// The occurrence counts of conditions that must become true several times.
     private(set) var occurrences = OccurrenceCounter()
-    private var episodes: Episodes
-    /// The triggers that have fired and are not yet handled, one for each subject.
-    private(set) var fired: [Int] = []
+    private var episodes = Episodes()
+    /// Whether an observation has closed an episode since the last evaluation.
+    private var hasClosedEpisodes = false
+    /// The time at which inherited hold times expire and leave ``memory``.
+    private var inheritedUntil: Instant?
+    /// The conditions that have fired and are not yet handled, one for each subject.
+    private(set) var fired: [ConditionSet.Key] = []
+    /// Whether the guard rails have deferred every firing since the last evaluation.
+    private var isDeferred = false
     /// The conditions that have fired but can still be inhibited, with their firing times.
-    private(set) var patient: [Int: Instant] = [:]
-    /// The time at which each condition was last inhibited.
-    private(set) var inhibitedAt: [Int: Instant] = [:]
+    private(set) var patient: [ConditionSet.Key: Instant] = [:]
+    /// The time at which each condition was last inhibited; an alert inhibits the whole trigger.
+    private var inhibitedAt: [ConditionSet.Key: Instant] = [:]
     private var inhibitRules: InhibitRules
     /// The conditions that are unknown.
     var silences = UnknownConditions()
@@ -39,6 +46,29 @@ package struct WatchedRunbook: Hashable, Sendable {
     let scope: Set<NodeName>
     private let company: PeerGroup
     let nodeParameters: NodeParameters
+
+    // The following are read after every probe result, so ``summarize()`` derives them once for each change.
+
+    /// The unhandled firings, oldest first.
+    private(set) var firings: [Firing] = []
+    /// The conditions that have fired and are still true, whether handled or not.
+    private(set) var holding: [Firing] = []
+    /// The kind that ``idleDecision(at:)`` would return.
+    private(set) var idleKind = Decision.Kind.quiet
+    /// The state to persist across a restart, by condition name.
+    private(set) var memory: [String: ConditionSnapshot] = [:]
+    /// The time at which the next hold time or inhibit delay ends.
+    private var nextDeadline: Instant?
+    /// The subjects of the conditions that are true or unknown; `nil` stands for any subject.
+    private var openSubjects: Set<String?> = []
+
+    /// A condition that is true or unknown.
+    struct ConditionState: Hashable, Sendable {
+        let finding: TriggerEvaluator.Finding
+        let parameters: [String: Fact]
+        /// The subject of its run, or `nil` if that is the whole runbook or unknown.
+        let subject: String?
+    }
 
     /// Creates a monitored runbook.
     ///
@@ -56,10 +86,8 @@ package struct WatchedRunbook: Hashable, Sendable {
                 staleAfter: staleAfter
             )
         }
-        self.watches = plan.triggers.map(watch)
+        self.conditions = ConditionSet(plan.triggers.map(watch), of: plan.runbook)
         self.inhibitRules = InhibitRules(of: plan, watch)
-        self.findings = Array(repeating: .quiet, count: self.watches.count)
-        self.episodes = Episodes(conditions: self.watches.count)
         self.scope = Set(plan.selectedNodes(parameters: parameters, in: inventory))
         self.company = PeerGroup(of: plan, parameters: parameters, in: inventory)
         self.nodeParameters = NodeParameters(of: plan, in: inventory)
@@ -92,6 +120,21 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// Returns the trigger that matches an alert, if any.
     package func trigger(for alert: Alert) -> PlanAlert? {
         (self.plan.alerts ?? []).first { alert.fits($0) }
+    }
+
+    /// Whether `alert` reports the end of `firing`, an alert or webhook that triggers this runbook.
+    package func isRecovery(_ alert: Alert, of firing: Alert) -> Bool {
+        alert.isRecovery(of: firing, for: self.trigger(for: firing))
+    }
+
+    /// Whether the runbook waits for a webhook that looks like a recovery, which then counts as an ordinary one too.
+    ///
+    /// That is so if a trigger selects the label that marks the recovery, or if the webhook can only inhibit.
+    package func expects(_ recovery: Alert) -> Bool {
+        guard let label = recovery.recoveryLabel else {
+            return false
+        }
+        return self.trigger(for: recovery)?.labels.contains { $0.name == label } ?? self.isInhibited(by: recovery)
     }
 
     struct MissingLabel: Error {
@@ -146,11 +189,23 @@ package struct WatchedRunbook: Hashable, Sendable {
 
     /// The names of the alerts that can start or inhibit the runbook.
     package var alertNames: [String] {
+        self.expectedAlerts.map(\.name)
+    }
+
+    /// The labels that the runbook reads from alerts and webhooks.
+    package var labelNames: [String] {
+        let compared = (self.plan.alerts ?? []).flatMap { trigger -> [String] in
+            if case .alert(_, let same)? = trigger.unless?.sign { same } else { [] }
+        }
+        return compared + self.expectedAlerts.flatMap { $0.labels.map(\.name) + $0.parameters.map(\.value) }
+    }
+
+    private var expectedAlerts: [PlanAlert] {
         let alerts = self.plan.alerts ?? []
         let inhibitors = (self.plan.triggers.compactMap(\.unless) + alerts.compactMap(\.unless)).compactMap {
             if case .alert(let alert, _) = $0.sign { alert } else { nil }
         }
-        return (alerts + inhibitors).map(\.name)
+        return alerts + inhibitors
     }
 
     func isInhibited(by alert: Alert) -> Bool {
@@ -167,8 +222,16 @@ package struct WatchedRunbook: Hashable, Sendable {
     mutating func recordAlert(_ alert: Alert, at moment: Instant) {
         for (index, trigger) in self.plan.triggers.enumerated() where trigger.unless?.isMet(by: alert) ?? false {
             self.inhibitedAt[index] = moment
-            self.patient[index] = nil
+            for key in Array(self.patient.keys) where self.conditions.index(of: key) == index {
+                self.patient[key] = nil
+            }
+            self.summarize()
         }
+    }
+
+    /// Returns the time at which a condition was last inhibited.
+    func lastInhibition(of key: ConditionSet.Key) -> Instant? {
+        [self.inhibitedAt[key], self.inhibitedAt[self.conditions.index(of: key)]].compactMap { $0 }.max()
     }
 
     /// Whether a condition is currently known to inhibit an alert or cron trigger.
@@ -177,64 +240,74 @@ package struct WatchedRunbook: Hashable, Sendable {
         return place.map { self.inhibitRules.hold(self.plan.triggers.count + $0) } ?? false
     }
 
-    /// The state to persist across a restart, by condition name.
-    var memory: [String: ConditionSnapshot] {
-        var memory: [String: ConditionSnapshot] = [:]
-        for (index, watch) in self.watches.enumerated() {
-            let count = self.occurrences[index]
-            let known = ConditionSnapshot(
-                since: watch.holding?.since,
-                parameters: watch.holding.flatMap { $0.parameters.isEmpty ? nil : $0.parameters },
-                occurrences: count.moments,
-                enough: count.enough,
-                inhibitedAt: self.inhibitedAt[index],
-                episodes: self.episodes[index].isEmpty ? nil : self.episodes[index]
-            )
-            if known != ConditionSnapshot() {
-                memory[self.name(of: watch)] = known
+    private var snapshots: [String: ConditionSnapshot] {
+        var memory: [ConditionSet.Key: ConditionSnapshot] = [:]
+        for index in self.conditions.evaluators.indices {
+            for (instance, span) in self.conditions.evaluators[index].holding {
+                memory[self.conditions.key(index, instance)] = ConditionSnapshot(
+                    since: span.since,
+                    parameters: span.parameters.isEmpty ? nil : span.parameters
+                )
             }
         }
-        return memory
+        for (key, count) in self.occurrences.counts {
+            memory[key, default: ConditionSnapshot()].occurrences = count.moments
+            memory[key]?.enough = count.enough
+        }
+        for (key, moment) in self.inhibitedAt {
+            memory[key, default: ConditionSnapshot()].inhibitedAt = moment
+        }
+        for (key, episodes) in self.episodes.open {
+            memory[key, default: ConditionSnapshot()].episodes = episodes
+        }
+        return Dictionary(memory.sorted { $0.key < $1.key }.map { (self.conditions.name(of: $0.key), $0.value) }) { $1 }
     }
 
     /// Restores a previous daemon's state.
     ///
     /// If `moment` is given, a condition that is true by then counts as continuously true.
     mutating func inherit(_ memory: [String: ConditionSnapshot], until moment: Instant?) {
-        for index in self.watches.indices {
-            guard let known = memory[self.name(of: self.watches[index])] else {
-                continue
-            }
-            self.occurrences[index] = OccurrenceCounter.Count(moments: known.occurrences, enough: known.enough)
-            // An alert in the store may be newer than the persisted state.
-            self.inhibitedAt[index] = [known.inhibitedAt, self.inhibitedAt[index]].compactMap { $0 }.max()
-            if let moment, let since = known.since {
-                self.watches[index].inherit(since: since, parameters: known.parameters ?? [:], until: moment)
+        for (name, known) in memory {
+            for key in self.conditions.keys(named: name) {
+                self.occurrences[key] = OccurrenceCounter.Count(moments: known.occurrences, enough: known.enough)
+                // An alert in the store may be newer than the persisted state.
+                self.inhibitedAt[key] = [known.inhibitedAt, self.inhibitedAt[key]].compactMap { $0 }.max()
+                if let moment, let since = known.since {
+                    let (index, instance) = (self.conditions.index(of: key), self.conditions.instance(of: key))
+                    self.conditions.evaluators[index]
+                        .inherit(instance, since: since, parameters: known.parameters ?? [:], until: moment)
+                }
             }
         }
+        self.inheritedUntil = moment
+        self.summarize()
     }
 
     /// Restores the open failure episodes of a previous daemon or a previous version of the runbook.
     mutating func inheritEpisodes(_ memory: [String: ConditionSnapshot], watchedUntil moment: Instant) {
-        for index in self.watches.indices {
-            let known = memory[self.name(of: self.watches[index])]?.episodes ?? []
-            self.episodes[index] = known.filter { $0.witnesses.isSubset(of: self.scope) }
-            self.episodes.interrupt(index, at: moment)
+        for (name, known) in memory {
+            for key in self.conditions.keys(named: name) {
+                self.episodes[key] = (known.episodes ?? []).filter { $0.witnesses.isSubset(of: self.scope) }
+                self.episodes.interrupt(key, at: moment)
+            }
         }
+        self.summarize()
     }
 
     /// Records that a run was started for the named condition.
     mutating func started(_ run: RunID, for condition: String, about subject: String?, at moment: Instant) {
-        for index in self.watches.indices where self.name(of: self.watches[index]) == condition {
-            self.episodes.started(run, for: index, about: subject, at: moment)
+        for key in self.conditions.keys(named: condition) {
+            // The condition may have changed since the start was requested.
+            guard let state = self.states[key] else {
+                continue
+            }
+            self.episodes.started(run, for: key, about: subject, on: self.conditions.node(of: key), at: moment)
+            switch state.finding {
+            case .fired: break
+            case .quiet, .unknown, .holding: self.episodes.interrupt(key, at: moment)
+            }
         }
-    }
-
-    /// Returns the key of a condition's persisted state.
-    ///
-    /// Changing the condition or its hold time changes the key.
-    private func name(of watch: TriggerEvaluator) -> String {
-        "\(self.name) \(watch.trigger.holdsFor) \(watch.trigger.condition.text)"
+        self.summarize()
     }
 
     /// Returns the time at which a true condition will reach its hold time.
@@ -242,12 +315,7 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// It changes nothing. It is `mutating` only to avoid a copy of this large value.
     mutating func wakeAt() -> Instant? {
         var soonest = Soonest()
-        for case .holding(_, let until) in self.findings {
-            soonest.add(until)
-        }
-        for (index, firedAt) in self.patient {
-            soonest.add(firedAt + self.timeLimit(index))
-        }
+        soonest.add(self.nextDeadline)
         if self.isBehind {
             soonest.add(self.nextEvaluation)
         }
@@ -258,6 +326,24 @@ package struct WatchedRunbook: Hashable, Sendable {
         return soonest.moment.map { max($0, self.nextEvaluation ?? $0) }
     }
 
+    /// Returns the time at which a condition that is true, but has not fired yet, will fire for a node.
+    ///
+    /// The time includes the delay of `unless`. A trigger without `for_each` counts for every node in ``scope``.
+    func pendingUntil(for node: NodeName) -> Instant? {
+        guard self.nextDeadline != nil, self.scope.contains(node) else {
+            return nil
+        }
+        return self.conditions.evaluators.indices.compactMap { index -> Instant? in
+            guard let key = self.conditions.key(index, for: node) else {
+                return nil
+            }
+            if case .holding(_, let until)? = self.states[key]?.finding {
+                return until + self.timeLimit(key)
+            }
+            return self.patient[key].map { $0 + self.timeLimit(key) }
+        }.min()
+    }
+
     /// Records an observation.
     ///
     /// Nodes outside the runbook's scope are ignored.
@@ -265,11 +351,16 @@ package struct WatchedRunbook: Hashable, Sendable {
         guard self.scope.contains(seen.node) else {
             return
         }
-        for index in self.watches.indices {
-            self.watches[index].see(seen.node, seen.facts, health: seen.health, at: moment)
+        let mayEndEpisodes = self.episodes.see(seen)
+        for index in self.conditions.evaluators.indices {
+            self.conditions.evaluators[index].see(seen.node, seen.facts, health: seen.health, at: moment)
+            if mayEndEpisodes, let key = self.conditions.key(index, for: seen.node),
+                self.episodes.close(key, witnessedBy: seen.node)
+            {
+                self.hasClosedEpisodes = true
+            }
         }
         self.inhibitRules.see(seen, at: moment)
-        self.episodes.see(seen)
         self.isBehind = true
     }
 
@@ -277,79 +368,136 @@ package struct WatchedRunbook: Hashable, Sendable {
         guard self.nextEvaluation.map({ $0 <= moment }) ?? true else {
             return
         }
+        var hasChanged = self.hasClosedEpisodes
+        if let end = self.inheritedUntil, end < moment {
+            (self.inheritedUntil, hasChanged) = (nil, true)
+        }
         self.evaluatedAt = moment
-        self.isBehind = false
+        (self.isBehind, self.isDeferred, self.hasClosedEpisodes) = (false, false, false)
         self.inhibitRules.clockReached(at: moment)
-        for index in self.watches.indices {
-            let finding = self.watches[index].clockReached(at: moment)
-            if case .quiet = finding, case .quiet = self.findings[index], self.episodes[index].isEmpty {
+        for index in self.conditions.evaluators.indices {
+            let changes = self.conditions.evaluators[index].evaluate(at: moment)
+            guard !changes.isEmpty else {
                 continue
             }
-            self.findings[index] = finding
-            if case .unknown = finding {
-                let timeLimit = max(self.watches[index].trigger.holdsFor, self.minUnknownDuration)
-                self.silences.begin(index, timeLimit: timeLimit, at: moment)
-            } else {
-                self.silences.end(index)
-            }
-            switch finding {
-            case .fired(let since):
-                let trigger = self.watches[index].trigger
-                let firedAt = self.episodes.fired(index, about: self.subject(of: index), at: since + trigger.holdsFor)
-                // The previous firing was for another failure, which has ended.
-                self.spend(index)
-                if self.occurrences.hold(index, trigger.times, since: firedAt) {
-                    self.patient[index] = firedAt
-                }
-            case .quiet, .unknown, .holding:
-                self.patient[index] = nil
-                self.spend(index)
-                if finding == .quiet {
-                    self.episodes[index] = []
-                } else {
-                    self.episodes.interrupt(index, at: moment)
-                }
-            case .spent: break
+            hasChanged = true
+            // An unhandled firing was for the previous state, which has ended.
+            let keys = changes.map { self.conditions.key(index, $0.instance) }
+            self.fired.removeAll(where: Set(keys).contains)
+            for (key, change) in zip(keys, changes) {
+                self.apply(change, to: key, at: moment)
             }
         }
-        if !self.patient.isEmpty {
-            self.endTimeout(at: moment)
+        if !self.patient.isEmpty, self.endInhibitDelays(at: moment) {
+            hasChanged = true
+        }
+        if hasChanged {
+            self.summarize()
+        }
+    }
+
+    private mutating func apply(_ change: TriggerEvaluator.Change, to key: ConditionSet.Key, at moment: Instant) {
+        let trigger = self.conditions.trigger(of: key)
+        let subject = change.parameters.flatMap { given in
+            self.plan.concern { (given[$0] ?? self.parameters[$0])?.text }
+        }
+        self.states[key] =
+            change.finding == .quiet
+            ? nil : ConditionState(finding: change.finding, parameters: change.parameters ?? [:], subject: subject)
+        self.patient[key] = nil
+        if case .unknown = change.finding {
+            self.silences.begin(key, timeLimit: max(trigger.holdsFor, self.minUnknownDuration), at: moment)
+        } else {
+            self.silences.end(key)
+        }
+        switch change.finding {
+        case .fired(let since):
+            let node = self.conditions.node(of: key)
+            let firedAt = self.episodes.fired(key, about: subject, on: node, at: since + trigger.holdsFor)
+            if self.occurrences.hold(key, trigger.times, since: firedAt) {
+                self.patient[key] = firedAt
+            }
+        case .quiet: self.episodes[key] = []
+        case .unknown, .holding: self.episodes.interrupt(key, at: moment)
         }
     }
 
     /// Returns how long a condition waits for an inhibiting alert or condition.
-    private func timeLimit(_ index: Int) -> Milliseconds {
-        self.watches[index].trigger.unless?.within ?? .zero
+    private func timeLimit(_ key: ConditionSet.Key) -> Milliseconds {
+        self.conditions.trigger(of: key).unless?.within ?? .zero
     }
 
-    private mutating func endTimeout(at moment: Instant) {
-        for (index, firedAt) in self.patient.sorted(by: { $0.key < $1.key }) {
-            if self.inhibitRules.hold(index) {
-                self.inhibitedAt[index] = moment
+    /// Drops the inhibited firings and releases those whose delay has passed; returns whether there were any.
+    private mutating func endInhibitDelays(at moment: Instant) -> Bool {
+        let count = self.patient.count
+        var subjects = Set(self.fired.map { self.states[$0]?.subject })
+        for (key, firedAt) in self.patient.sorted(by: { $0.key < $1.key }) {
+            if self.inhibitRules.hold(self.conditions.index(of: key), instance: self.conditions.instance(of: key)) {
+                self.inhibitedAt[key] = moment
             }
-            if let called = self.inhibitedAt[index], called >= firedAt {
-                self.patient[index] = nil
-            } else if firedAt + self.timeLimit(index) <= moment {
-                self.patient[index] = nil
-                if !self.fired.contains(where: { self.subject(of: $0) == self.subject(of: index) }) {
-                    self.fired.append(index)
+            if let inhibited = self.lastInhibition(of: key), inhibited >= firedAt {
+                self.patient[key] = nil
+            } else if firedAt + self.timeLimit(key) <= moment {
+                self.patient[key] = nil
+                if subjects.insert(self.states[key]?.subject).inserted {
+                    self.fired.append(key)
                 }
             }
         }
+        return self.patient.count != count
+    }
+
+    private mutating func summarize() {
+        var soonest = Soonest()
+        var kind = Decision.Kind.quiet
+        var holding: [ConditionSet.Key: Firing] = [:]
+        for (key, state) in self.states {
+            switch state.finding {
+            case .holding(_, let until): soonest.add(until)
+            case .unknown: kind = .unknown
+            case .fired(let since): holding[key] = self.firing(key, state, since: since)
+            case .quiet: break
+            }
+        }
+        for (key, firedAt) in self.patient {
+            soonest.add(firedAt + self.timeLimit(key))
+        }
+        self.nextDeadline = soonest.moment
+        self.idleKind = soonest.moment == nil ? kind : .holding
+        self.holding = holding.values.sorted { $0.place < $1.place }
+        self.firings = self.fired.compactMap { holding[$0] }
+        self.openSubjects = Set(self.states.values.map(\.subject))
+        self.silences.update()
+        self.memory = self.snapshots
     }
 
     /// Consumes a firing that has been handled or dropped.
-    mutating func spend(_ trigger: Int) {
-        if let place = self.fired.firstIndex(of: trigger) {
-            self.fired.remove(at: place)
-        }
+    mutating func spend(_ key: ConditionSet.Key) {
+        self.fired.removeAll { $0 == key }
+        self.firings.removeAll { $0.place == key }
+    }
+
+    /// Records that the guard rails have deferred every firing.
+    ///
+    /// The guard rails scan all nodes, so in a large cluster they are applied again only after the next evaluation.
+    mutating func deferFirings() {
+        self.isDeferred = self.pause > .zero
+    }
+
+    /// Returns whether the guard rails may be applied now, and otherwise schedules the evaluation that allows it.
+    mutating func mayReviewFirings() -> Bool {
+        self.isBehind = self.isBehind || self.isDeferred
+        return !self.isDeferred
     }
 
     /// A condition that has been true for its hold time.
-    struct Firing {
-        /// The index among the runbook's conditions.
-        let place: Int
+    struct Firing: Hashable, Sendable {
+        let place: ConditionSet.Key
+        /// The index of its trigger among the runbook's conditions.
+        let index: Int
         let trigger: PlanTrigger
+        /// The node, if the trigger has `for_each`.
+        let node: NodeName?
         let since: Instant
         /// The parameters for its run.
         let parameters: [String: Fact]
@@ -366,64 +514,42 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
     }
 
-    /// The unhandled firings, oldest first.
-    var firings: [Firing] {
-        self.fired.compactMap(self.firing)
-    }
-
-    private func firing(_ place: Int) -> Firing? {
-        switch self.findings[place] {
-        case .fired(let since), .spent(let since):
-            let (watch, subject) = (self.watches[place], self.subject(of: place))
-            return Firing(
-                place: place,
-                trigger: watch.trigger,
-                since: since,
-                parameters: watch.parameters,
-                subject: subject,
-                name: self.name(of: watch),
-                run: self.episodes[place].first { $0.subject == subject }?.run
-            )
-        case .quiet, .unknown, .holding: return nil
-        }
-    }
-
-    private func subject(of trigger: Int) -> String? {
-        self.plan.concern { (self.watches[trigger].parameters[$0] ?? self.parameters[$0])?.text }
+    private func firing(_ key: ConditionSet.Key, _ state: ConditionState, since: Instant) -> Firing {
+        Firing(
+            place: key,
+            index: self.conditions.index(of: key),
+            trigger: self.conditions.trigger(of: key),
+            node: self.conditions.node(of: key),
+            since: since,
+            parameters: state.parameters,
+            subject: state.subject,
+            name: self.conditions.name(of: key),
+            run: self.episodes[key].first { $0.subject == state.subject }?.run
+        )
     }
 
     /// The longest-unknown condition that has not been reported, with the reason.
     var silence: (since: Instant, reason: String)? {
-        guard let (index, since) = self.silences.first, case .unknown(let reason) = self.findings[index] else {
+        guard let (key, since) = self.silences.first, case .unknown(let reason)? = self.states[key]?.finding else {
             return nil
         }
         return (since, reason)
-    }
-
-    /// The conditions that are still true, whether handled or not.
-    var holding: [Firing] {
-        self.watches.indices.compactMap(self.firing)
     }
 
     /// Describes the resolution if every condition is known to be false for the subject.
     ///
     /// Returns `nil` while one is true or unknown.
     func end(of subject: String?) -> String? {
-        let isOver = self.findings.indices.allSatisfy { place in
-            switch self.findings[place] {
-            case .quiet: true
-            case .unknown: false
-            case .holding, .fired, .spent: subject != nil && self.subject(of: place) != subject
-            }
-        }
-        guard isOver, self.evaluatedAt != nil, let condition = self.watches.first?.trigger.condition.text else {
+        let isOver =
+            subject == nil
+            ? self.states.isEmpty : !self.openSubjects.contains(subject) && !self.openSubjects.contains(nil)
+        guard isOver, self.evaluatedAt != nil, let condition = self.plan.triggers.first?.condition.text else {
             return nil
         }
         return
             "\(subject == nil ? "'\(condition)'" : "its condition") is no longer "
             + "true\(subject == nil ? "" : " for these parameters")"
     }
-
 }
 
 /// A boxed plan.

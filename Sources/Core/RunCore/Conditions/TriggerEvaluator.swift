@@ -7,10 +7,12 @@ package import RunVocabulary
 /// Determines when a trigger's condition has held long enough to start its runbook.
 ///
 /// ```
-///     quiet ──holds──▶ holding ──for──▶ fired ──▶ spent
-///       ▲                 │ does not hold,         │ does not hold,
-///       └─────────────────┴ or is unknown ─────────┘ or is unknown
+///     quiet ──holds──▶ holding ──for──▶ fired
+///       ▲                 │               │
+///       └─────────────────┴───────────────┘ does not hold, or is unknown
 /// ```
+///
+/// A trigger with `for_each` has one instance of this machine for each node, and any other trigger has a single one.
 ///
 /// An unknown result neither starts nor continues the timer: `for: 30s` means that the condition was *known* to hold
 /// for thirty seconds. Observations older than `staleAfter` are unknown.
@@ -18,25 +20,34 @@ package import RunVocabulary
 /// A trigger fires once each time its condition starts to hold. Cooldowns and limits are the caller's responsibility.
 /// If the parameters that the trigger supplies change, for example to another node, the timer restarts.
 ///
-/// The evaluator reads no clock. Send it the monitors' observations, followed by `clockReached` no later than
+/// The evaluator reads no clock. Send it the monitors' observations, followed by ``evaluate(at:)`` no later than
 /// ``wakeAt``.
 package struct TriggerEvaluator: Hashable, Sendable {
+    /// ``whole``, or the position of a node in `for_each`, counted from 1.
+    package typealias Instance = Int
+
+    /// The instance that stands for the whole trigger.
+    package static let whole: Instance = 0
+
     package enum Finding: Hashable, Sendable {
         case quiet
         case unknown(reason: String)
         case holding(since: Instant, until: Instant)
         /// The condition has reached its hold time.
-        ///
-        /// This is reported once.
         case fired(since: Instant)
-        /// The condition is still true and has already fired.
-        case spent(since: Instant)
+    }
+
+    /// The new state of an instance.
+    package struct Change: Hashable, Sendable {
+        package let instance: Instance
+        package let finding: Finding
+        /// The parameters for a run, or `nil` if the condition is false or they are unknown.
+        package let parameters: [String: Fact]?
     }
 
     private struct Span: Hashable, Sendable {
         let since: Instant
         let parameters: [String: Fact]
-        var hasFired = false
     }
 
     /// The state that a previous daemon last saw, and its expiry.
@@ -49,8 +60,13 @@ package struct TriggerEvaluator: Hashable, Sendable {
     private var context: RunContext
     private var view: TriggerView
     private let staleAfter: Milliseconds
-    private var span: Span?
-    private var inheritance: Inheritance?
+    /// The instances whose condition is true.
+    private var spans: [Instance: Span] = [:]
+    private var inheritances: [Instance: Inheritance] = [:]
+    /// The last change that was reported for each instance.
+    private var reported: [Instance: Change] = [:]
+    /// The time at which ``evaluate(at:)`` is due.
+    package private(set) var wakeAt: Instant?
 
     /// Creates a tracker for one trigger of a plan.
     ///
@@ -83,36 +99,32 @@ package struct TriggerEvaluator: Hashable, Sendable {
         Set(self.context.plan.selections.flatMap { self.context.nodes(selectedBy: $0.name) }).sorted()
     }
 
-    /// The time since which the condition has been true, if it is true.
-    package var holdsSince: Instant? { self.span?.since }
+    /// Returns the node of an instance, or `nil` for ``whole``.
+    package func node(of instance: Instance) -> NodeName? {
+        instance == Self.whole ? nil : self.view.nodes[instance - 1]
+    }
+
+    /// Returns the instance that covers a node, or `nil` if `for_each` does not list the node.
+    package func instance(of node: NodeName) -> Instance? {
+        self.trigger.forEach == nil ? Self.whole : self.view.instance(of: node)
+    }
 
     /// Describes which clauses of the condition are false, and with which values.
     package var explanation: String {
-        self.context.explanation(ofFalse: self.trigger.condition, with: self.view.lists)
+        self.view.explanation(of: self.trigger, in: self.context)
     }
 
-    /// The parameters for a run, while the condition is true.
-    package var parameters: [String: Fact] { self.span?.parameters ?? [:] }
-
     /// The state to persist across a restart, including inherited state that has not been confirmed yet.
-    package var holding: (since: Instant, parameters: [String: Fact])? {
-        let span = self.span ?? self.inheritance.flatMap { $0.until >= self.context.now ? $0.span : nil }
-        return span.map { ($0.since, $0.parameters) }
+    package var holding: [Instance: (since: Instant, parameters: [String: Fact])] {
+        let inherited = self.inheritances.compactMapValues { $0.until >= self.context.now ? $0.span : nil }
+        return self.spans.merging(inherited) { own, _ in own }.mapValues { ($0.since, $0.parameters) }
     }
 
     /// Inherits a previous daemon's state.
     ///
     /// If the condition is found true by `until`, a short restart does not interrupt its hold time.
-    package mutating func inherit(since: Instant, parameters: [String: Fact], until: Instant) {
-        self.inheritance = Inheritance(span: Span(since: since, parameters: parameters), until: until)
-    }
-
-    /// The time at which `clockReached` is due.
-    package var wakeAt: Instant? {
-        guard let span = self.span, !span.hasFired else {
-            return nil
-        }
-        return span.since + self.trigger.holdsFor
+    package mutating func inherit(_ instance: Instance, since: Instant, parameters: [String: Fact], until: Instant) {
+        self.inheritances[instance] = Inheritance(span: Span(since: since, parameters: parameters), until: until)
     }
 
     /// Records a node's facts and current health, without evaluating the condition.
@@ -122,38 +134,61 @@ package struct TriggerEvaluator: Hashable, Sendable {
     }
 
     /// Evaluates the condition with all observations so far.
-    package mutating func clockReached(at moment: Instant) -> Finding {
+    ///
+    /// - Returns: The instances whose state has changed. The first call returns every instance.
+    package mutating func evaluate(at moment: Instant) -> [Change] {
         self.context.now = max(self.context.now, moment)
         self.view.discard(olderThan: self.staleAfter, at: self.context.now)
-        return self.judge()
+        let isDue = self.wakeAt.map { $0 <= self.context.now } ?? false
+        guard isDue || self.view.isOutdated else {
+            return []
+        }
+        var changes: [Change] = []
+        for result in self.view.isOutdated ? self.view.results(of: self.trigger, in: self.context) : [] {
+            let change = self.apply(result)
+            self.report(change, to: &changes)
+        }
+        for (instance, span) in isDue ? self.spans.sorted(by: { $0.key < $1.key }) : [] {
+            self.report(self.change(of: instance, span), to: &changes)
+        }
+        if !changes.isEmpty {
+            let (holdsFor, now) = (self.trigger.holdsFor, self.context.now)
+            self.wakeAt = self.spans.values.lazy.map { $0.since + holdsFor }.filter { $0 > now }.min()
+        }
+        return changes
     }
 
-    private mutating func judge() -> Finding {
-        switch self.view.settled ?? self.view.verdict(on: self.trigger, in: self.context) {
-        case .fails:
-            self.span = nil
-            self.inheritance = nil
-            return .quiet
-        case .unknown(let reason):
-            self.span = nil
-            return .unknown(reason: reason)
-        case .holds:
-            let earlier = self.inheritance.flatMap { $0.until >= self.context.now ? $0.span : nil }
-            self.inheritance = nil
-            let parameters = self.view.parameters
-            let same = (self.span ?? earlier).flatMap { $0.parameters == parameters ? $0 : nil }
-            var span = same ?? Span(since: self.context.now, parameters: parameters)
-            defer { self.span = span }
-            guard !span.hasFired else {
-                return .spent(since: span.since)
-            }
-            let due = span.since + self.trigger.holdsFor
-            guard self.context.now >= due else {
-                return .holding(since: span.since, until: due)
-            }
-            span.hasFired = true
-            return .fired(since: span.since)
+    private mutating func report(_ change: Change, to changes: inout [Change]) {
+        if self.reported.updateValue(change, forKey: change.instance) != change {
+            changes.append(change)
         }
+    }
+
+    private mutating func apply(_ result: TriggerView.Result) -> Change {
+        let instance = result.instance
+        switch result.verdict {
+        case .fails:
+            self.spans[instance] = nil
+            self.inheritances[instance] = nil
+            return Change(instance: instance, finding: .quiet, parameters: nil)
+        case .unknown(let reason):
+            self.spans[instance] = nil
+            return Change(instance: instance, finding: .unknown(reason: reason), parameters: result.parameters)
+        case .holds:
+            let (now, parameters) = (self.context.now, result.parameters ?? [:])
+            let earlier = self.inheritances.removeValue(forKey: instance).flatMap { $0.until >= now ? $0.span : nil }
+            let same = (self.spans[instance] ?? earlier).flatMap { $0.parameters == parameters ? $0 : nil }
+            let span = same ?? Span(since: now, parameters: parameters)
+            self.spans[instance] = span
+            return self.change(of: instance, span)
+        }
+    }
+
+    private func change(of instance: Instance, _ span: Span) -> Change {
+        let due = span.since + self.trigger.holdsFor
+        let finding: Finding =
+            self.context.now < due ? .holding(since: span.since, until: due) : .fired(since: span.since)
+        return Change(instance: instance, finding: finding, parameters: span.parameters)
     }
 }
 

@@ -9,8 +9,17 @@ import RunVocabulary
 ///
 /// A large cluster delivers a hundred probe results per second, and most repeat the previous one. Nodes are therefore
 /// kept in arrays, each result is compared only on the fields that the condition names, and the condition is
-/// reevaluated only when one of those changes.
+/// reevaluated only when one of those changes. With `for_each`, a change reevaluates only that node's instance, unless
+/// the trigger also reads the node through a list.
 struct TriggerView: Hashable, Sendable {
+    /// The result of evaluating one ``TriggerEvaluator/Instance``.
+    struct Result {
+        let instance: TriggerEvaluator.Instance
+        let verdict: Verdict
+        /// The parameters for a run, or `nil` if they are unknown or were not needed.
+        var parameters: [String: Fact]?
+    }
+
     /// A node that the condition reads.
     private struct Snapshot: Hashable, Sendable {
         let node: Node
@@ -21,6 +30,8 @@ struct TriggerView: Hashable, Sendable {
         var problem: Fact?
         /// The node's value for the expression.
         var value: CELValue
+        /// Whether the node is in one of the ``TriggerView/selections``.
+        var isListed = false
     }
 
     /// The fields of nodes that the condition names.
@@ -31,11 +42,16 @@ struct TriggerView: Hashable, Sendable {
     private let alwaysReevaluates: Bool
     private let places: [NodeName: Int]
     private let selections: [String: [Int]]
+    /// The nodes of `for_each` come first, so that the instance of each is its index plus one.
     private var snapshots: [Snapshot]
-    /// The condition's cached result for the current facts.
-    private var verdict: Verdict?
-    /// The parameters for a run, valid while the condition is true.
-    private(set) var parameters: [String: Fact] = [:]
+    /// The nodes of `for_each`.
+    let nodes: [NodeName]
+    /// The reason that the list of `for_each` is unknown, if it is.
+    private let listProblem: String?
+    private let clauses: NodeCondition?
+    /// Whether every instance must be reevaluated, and otherwise the instances that must.
+    private var hasChangedForAll = true
+    private var changed: Set<TriggerEvaluator.Instance> = []
     /// The earliest time at which any fact can become stale.
     private var staleAt: Instant?
 
@@ -55,28 +71,44 @@ struct TriggerView: Hashable, Sendable {
         var places: [NodeName: Int] = [:]
         var selections: [String: [Int]] = [:]
         var snapshots: [Snapshot] = []
+        let (fields, observedFact) = (self.fields, [Fact?](repeating: nil, count: self.observed.count))
+        func add(_ node: Node) {
+            if places[node.name] == nil {
+                places[node.name] = snapshots.count
+                let value = NodeValue.value(of: node, fields, seen: nil)
+                snapshots.append(Snapshot(node: node, observedFact: observedFact, value: value))
+            }
+        }
+        let list = trigger.forEach.map { context.evaluate($0.nodes) }
+        for name in list.map(NodeValue.names) ?? [] {
+            context.binding.inventory[name].map(add)
+        }
+        self.nodes = snapshots.map(\.node.name)
+        self.listProblem = list?.uncertainty.map { "the nodes of 'for_each' are unknown: \($0)" }
+        self.clauses = NodeCondition(of: trigger, in: context.plan)
         // The context resolves names that are not selections, and selections with missing nodes.
-        for name in expressions.flatMap(\.reads) where context.isWhole(selection: name) {
+        let lists = expressions.flatMap { $0.reads.filter($0.cel.freeNames.contains) }
+        for name in lists where context.isWhole(selection: name) {
             let nodes = context.nodes(selectedBy: name).compactMap { context.binding.inventory[$0] }
             guard !nodes.isEmpty else {
                 continue
             }
-            for node in nodes where places[node.name] == nil {
-                places[node.name] = snapshots.count
-                let observedFact = [Fact?](repeating: nil, count: self.observed.count)
-                snapshots.append(
-                    Snapshot(
-                        node: node,
-                        observedFact: observedFact,
-                        value: NodeValue.value(of: node, self.fields, seen: nil)
-                    )
-                )
+            for node in nodes {
+                add(node)
             }
             selections[name] = nodes.compactMap { places[$0.name] }
+            for place in selections[name] ?? [] {
+                snapshots[place].isListed = true
+            }
         }
         self.snapshots = snapshots
         self.places = places
         self.selections = selections
+    }
+
+    /// Returns the instance of a node of `for_each`.
+    func instance(of node: NodeName) -> TriggerEvaluator.Instance? {
+        self.places[node].flatMap { $0 < self.nodes.count ? $0 + 1 : nil }
     }
 
     /// Records a node's facts and health.
@@ -128,7 +160,11 @@ struct TriggerView: Hashable, Sendable {
             self.fields,
             seen: snapshot.at.map { NodeSnapshot(facts: facts, at: $0) }
         )
-        self.verdict = nil
+        if snapshot.isListed {
+            self.hasChangedForAll = true
+        } else {
+            self.changed.insert(place + 1)
+        }
     }
 
     /// Replaces facts older than `span` with unknown values that give the reason.
@@ -148,11 +184,8 @@ struct TriggerView: Hashable, Sendable {
         self.staleAt = self.snapshots.lazy.compactMap(\.at).min().map { $0 + span + Milliseconds(1) }
     }
 
-    /// The cached result, if it is still valid.
-    var settled: Verdict? { self.alwaysReevaluates ? nil : self.verdict }
-
     /// The selections as the condition sees them now.
-    var lists: NamedValues {
+    private var lists: NamedValues {
         var lists: NamedValues = [:]
         for (name, places) in self.selections {
             lists.set(name, to: .list(places.map { self.snapshots[$0].value }))
@@ -160,32 +193,81 @@ struct TriggerView: Hashable, Sendable {
         return lists
     }
 
-    mutating func verdict(on trigger: PlanTrigger, in context: RunContext) -> Verdict {
-        let lists = self.lists
-        var verdict = context.verdict(on: trigger.condition, with: lists)
-        for argument in trigger.parameters ?? [] where verdict == .holds {
-            verdict = self.give(argument.name, context.evaluate(argument.value, with: lists), of: context.plan)
-        }
-        self.verdict = verdict
-        return verdict
+    /// Whether an instance must be reevaluated.
+    var isOutdated: Bool {
+        self.alwaysReevaluates || self.hasChangedForAll || !self.changed.isEmpty
     }
 
-    /// Records one parameter for the run.
+    /// Evaluates the instances whose facts have changed.
+    mutating func results(of trigger: PlanTrigger, in context: RunContext) -> [Result] {
+        let isForAll = self.alwaysReevaluates || self.hasChangedForAll
+        let instances = isForAll ? self.nodes.indices.map { $0 + 1 } : self.changed.sorted()
+        (self.hasChangedForAll, self.changed) = (false, [])
+        var values = self.lists
+        guard let clauses = self.clauses else {
+            let verdict = context.verdict(on: trigger.condition, with: values)
+            let result = Result(instance: TriggerEvaluator.whole, verdict: verdict)
+            return [verdict == .holds ? Self.addingParameters(to: result, trigger, values, context) : result]
+        }
+        if let problem = self.listProblem {
+            return [Result(instance: TriggerEvaluator.whole, verdict: .unknown(reason: problem))]
+        }
+        let shared = clauses.sharedVerdict(with: values, in: context)
+        return instances.map { instance in
+            values.set(clauses.variable, to: self.snapshots[instance - 1].value)
+            let result = Result(instance: instance, verdict: clauses.verdict(given: shared, with: values, in: context))
+            // The parameters of an unknown instance show which runs it concerns.
+            return result.verdict == .fails ? result : Self.addingParameters(to: result, trigger, values, context)
+        }
+    }
+
+    /// Evaluates the parameters for the run.
     ///
     /// An unknown value makes the verdict unknown, so that no run starts without its subject.
-    private mutating func give(_ name: String, _ value: CELValue, of plan: Plan) -> Verdict {
-        if let reason = value.uncertainty {
-            return .unknown(reason: "the parameter '\(name)' is unknown: \(reason)")
+    private static func addingParameters(
+        to result: Result,
+        _ trigger: PlanTrigger,
+        _ values: NamedValues,
+        _ context: RunContext
+    ) -> Result {
+        func unknown(_ reason: String) -> Result {
+            result.verdict == .holds ? Result(instance: result.instance, verdict: .unknown(reason: reason)) : result
         }
-        let text =
-            if case .duration(let length) = value { "\(Milliseconds(nanoseconds: length.nanoseconds).count)ms" } else {
-                value.text
+        var parameters: [String: Fact] = [:]
+        for argument in trigger.parameters ?? [] {
+            let (name, value) = (argument.name, context.evaluate(argument.value, with: values))
+            if let reason = value.uncertainty {
+                return unknown("the parameter '\(name)' is unknown: \(reason)")
             }
-        let kind = plan.parameters.first { $0.name == name }?.kind ?? .string
-        guard let fact = ParameterText.fact(text, of: kind) else {
-            return .unknown(reason: "'\(text)' is not valid for the parameter '\(name)'; expected \(kind.example)")
+            let text =
+                if case .duration(let length) = value {
+                    "\(Milliseconds(nanoseconds: length.nanoseconds).count)ms"
+                } else {
+                    value.text
+                }
+            let kind = context.plan.parameters.first { $0.name == name }?.kind ?? .string
+            guard let fact = ParameterText.fact(text, of: kind) else {
+                return unknown("'\(text)' is not valid for the parameter '\(name)'; expected \(kind.example)")
+            }
+            parameters[name] = fact
         }
-        self.parameters[name] = fact
-        return .holds
+        return Result(instance: result.instance, verdict: result.verdict, parameters: parameters)
+    }
+
+    /// Describes which clauses of a false condition are false.
+    ///
+    /// With `for_each`, it describes the first node that meets the clauses about itself.
+    func explanation(of trigger: PlanTrigger, in context: RunContext) -> String {
+        var values = self.lists
+        guard let clauses = self.clauses else {
+            return context.explanation(ofFalse: trigger.condition, with: values)
+        }
+        for place in self.nodes.indices {
+            values.set(clauses.variable, to: self.snapshots[place].value)
+            if clauses.ownVerdict(with: values, in: context) == .holds {
+                return "for \(self.nodes[place]), \(context.explanation(ofFalse: trigger.condition, with: values))"
+            }
+        }
+        return "'\(trigger.condition.text)' holds for none of \(self.nodes.count.counted("node"))"
     }
 }

@@ -35,7 +35,8 @@ extension RunContext {
         case "settings":
             return .record(CELRecord("settings", fields: self.settings.map { .init($0.name, $0.value.value) }))
         case "run":
-            let fields = ["id", "elapsed", "step", "reason"].compactMap { name in
+            let added = self.binding.followsFirstRules ? [] : ["trigger_resolved"]
+            let fields = (["id", "elapsed", "step", "reason"] + added).compactMap { name in
                 self.value(ofRun: name).map { CELRecord.Field(name, $0) }
             }
             return .record(CELRecord("run", fields: fields))
@@ -85,6 +86,7 @@ extension RunContext {
         switch field {
         case "reason": .string(self.reason)
         case "step": .string(self.failedStep)
+        case "trigger_resolved": .bool(self.isTriggerResolved)
         case "id": .string(self.binding.run.text)
         case "elapsed": Fact.span(self.now.elapsed(since: self.startedAt)).value
         default: nil

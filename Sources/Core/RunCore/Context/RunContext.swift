@@ -18,6 +18,8 @@ struct RunContext: Hashable, Sendable {
     /// The last failed step and its reason, which are `run.step` and `run.reason`.
     var failedStep = ""
     var reason = ""
+    /// Whether the daemon has reported that the run's trigger has resolved, which is `run.trigger_resolved`.
+    var isTriggerResolved = false
     /// Whether the current event is an operator's cancel, which is the only way to stop a called runbook during its
     /// undo.
     var isCancelling = false

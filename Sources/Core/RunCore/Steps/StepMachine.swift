@@ -112,7 +112,7 @@ struct StepMachine: Hashable, Sendable {
             }
             return self.finishNotify(deliveries)
         case .pausing(let until):
-            guard case .clockReached = event, context.now >= until else {
+            guard case .clockReached = event, context.now >= until || self.isPauseObsolete(context) else {
                 return nil
             }
             return StepCompletion(.succeeded)
@@ -123,6 +123,11 @@ struct StepMachine: Hashable, Sendable {
             default: return nil
             }
         }
+    }
+
+    /// Whether the trigger has resolved and the pause would therefore be skipped if it began now.
+    private func isPauseObsolete(_ context: RunContext) -> Bool {
+        context.isTriggerResolved && self.planned.state.triggerGuardOfPause.map { context.verdict(on: $0) } == .fails
     }
 
     /// Replaces a stopping step's outcome and reason with those of the stop, unless it is in doubt.
@@ -331,5 +336,15 @@ struct StepMachine: Hashable, Sendable {
             return nil
         }
         return Milliseconds(nanoseconds: length.nanoseconds)
+    }
+}
+
+extension PlanState {
+    /// The `when` of a pause, if it reads `run.trigger_resolved`.
+    var triggerGuardOfPause: Expression? {
+        guard case .pause = self.action, let when = self.when else {
+            return nil
+        }
+        return when.cel.referencedPaths.contains { $0.path == ["run", "trigger_resolved"] } ? when : nil
     }
 }

@@ -80,7 +80,10 @@ package enum ResultTypes {
 
     package static let run = Self.record(
         "run",
-        [("id", .string), ("elapsed", .duration), ("step", .string), ("reason", .string)]
+        [
+            ("id", .string), ("elapsed", .duration), ("step", .string), ("reason", .string),
+            ("trigger_resolved", .bool),
+        ]
     )
 
     package static let cluster = Self.record("cluster", [("name", .string), ("id", .string)])

@@ -4,6 +4,26 @@
 package import RunVocabulary
 
 package struct PlanTrigger: Hashable, Sendable, Codable {
+    /// The nodes for which a trigger is evaluated separately.
+    package struct ForEach: Hashable, Sendable, Codable {
+        /// The variable that holds the node in the trigger's expressions.
+        package var name: String
+        /// The list of nodes, which depends only on the inventory.
+        package var nodes: Expression
+
+        package init(name: String, nodes: Expression) {
+            self.name = name
+            self.nodes = nodes
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case name = "name"
+            case nodes = "nodes"
+        }
+    }
+
+    /// `nil` if the trigger has one condition for all nodes.
+    package var forEach: ForEach?
     package var condition: Expression
     package var holdsFor: Milliseconds
     /// The parameters for the run, computed from the condition's facts, or `nil` if there are none.
@@ -26,6 +46,7 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
     }
 
     private enum CodingKeys: String, CodingKey {
+        case forEach = "forEach"
         case condition = "condition"
         case holdsFor = "holdsFor"
         case parameters = "parameters"

@@ -29,7 +29,7 @@ extension RunbookCompiler {
             alert.catchUp = syntax.catchUp?.value == .once ? .once : .skip
         }
         alert.times = (syntax.times?.value).map { PlanTimes(count: $0.count, window: $0.window) }
-        alert.unless = syntax.unless.flatMap { self.inhibitor($0) }
+        alert.unless = syntax.unless.flatMap { self.inhibitor($0, in: self.environment.selectionsOnly) }
         alert.cooldown = syntax.cooldown?.value
         alert.limit = syntax.limit?.value.count
         alert.limitWindow = syntax.limit?.value.window
@@ -43,10 +43,10 @@ extension RunbookCompiler {
         }
     }
 
-    mutating func inhibitor(_ syntax: InhibitorSyntax) -> PlanInhibitor? {
+    mutating func inhibitor(_ syntax: InhibitorSyntax, in scope: TypeScope) -> PlanInhibitor? {
         switch syntax.sign {
         case .condition(let condition):
-            self.expression(condition, expecting: .bool, in: self.environment.selectionsOnly)
+            self.expression(condition, expecting: .bool, in: scope)
                 .map { PlanInhibitor(.condition($0), within: syntax.within.value) }
         case .alert(let kind, let name, let labels, let same):
             PlanInhibitor(

@@ -75,7 +75,11 @@ package struct RunbookCompiler {
         compiler.earlier = earlier
         compiler.configuredRoles = roles
         if keepsNames {
-            compiler.names = NameScopes(head: compiler.environment.selectionsOnly)
+            var head = compiler.environment.selectionsOnly
+            for name in syntax.triggers.compactMap(\.forEach?.name.value) where head.type(of: name) == nil {
+                head.add(name, .record(ResultTypes.node))
+            }
+            compiler.names = NameScopes(head: head)
         }
         let plan = compiler.plan(as: .main).plan
         return (compiler.diagnostics.hasErrors ? nil : plan, compiler.diagnostics, compiler.names)
@@ -265,33 +269,6 @@ package struct RunbookCompiler {
             return nil
         }
         return autonomy
-    }
-
-    private mutating func trigger(_ syntax: TriggerSyntax, giving declared: [PlanParameter]) -> PlanTrigger? {
-        let scope = self.environment.selectionsOnly
-        let parameters = syntax.parameters.compactMap { self.argument($0, among: declared, in: scope) }
-        guard let condition = self.expression(syntax.condition, expecting: .bool, in: scope) else {
-            return nil
-        }
-        var trigger = PlanTrigger(condition: condition, holdsFor: syntax.holdsFor?.value ?? .zero)
-        trigger.parameters = parameters.isEmpty ? nil : parameters
-        trigger.times = (syntax.times?.value).map { PlanTimes(count: $0.count, window: $0.window) }
-        trigger.unless = syntax.unless.flatMap { self.inhibitor($0) }
-        trigger.cooldown = syntax.cooldown?.value
-        trigger.limit = syntax.limit?.value.count
-        trigger.limitWindow = syntax.limit?.value.window
-        return trigger
-    }
-
-    private mutating func argument(
-        _ syntax: CallSyntax.Argument,
-        among declared: [PlanParameter],
-        in scope: TypeScope
-    ) -> NamedExpression? {
-        self.checkThatTriggersMayGive(syntax.name)
-        let wanted = declared.first { $0.name == syntax.name.value }?.kind.type
-        let value = syntax.value.flatMap { self.expression($0, expecting: wanted, in: scope) }
-        return value.map { NamedExpression(name: syntax.name.value, value: $0) }
     }
 
     // MARK: Names

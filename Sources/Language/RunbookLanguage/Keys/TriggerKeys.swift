@@ -16,6 +16,7 @@ extension KeyTable {
                 "Starts the runbook on a POST to /webhooks/NAME. The configuration must list the name under 'http.webhooks'."
             ),
             Key("cron", .text, "Starts the runbook on a schedule, such as '30 3 * * sun'."),
+            Key("for_each", .table(.triggerForEach), "Evaluates the condition separately for each node of a list."),
             Key("for", .duration, "The time for which the condition must stay true."),
             Key("times", .rate, "The number of occurrences that start the runbook, such as '3 per 10m'."),
             Key("unless", .table(.inhibitRule), "An event that cancels the trigger if it follows soon enough."),
@@ -36,7 +37,15 @@ extension KeyTable {
         ],
         rules: [
             .exactlyOne(of: ["condition", "alert", "webhook", "cron"]), .key("for", needs: "condition"),
-            .key("timezone", needs: "cron"), .key("catch_up", needs: "cron"),
+            .key("for_each", needs: "condition"), .key("timezone", needs: "cron"), .key("catch_up", needs: "cron"),
+        ]
+    )
+
+    static let triggerForEach = KeyTable(
+        "trigger_for_each",
+        [
+            Key("as", .runbookIdentifier, required: true, "The variable that holds the node."),
+            Key("in", .expression, required: true, "The nodes. The list must not depend on their health."),
         ]
     )
 

@@ -13,7 +13,7 @@ extension RunbookParser {
     private static let keys: [(name: String, of: Set<String>)] = [
         ("for", ["condition"]), ("times", ["condition", "alert", "webhook"]), ("labels", ["alert", "webhook"]),
         ("parameters", ["condition", "alert", "webhook"]),
-        ("timezone", ["cron"]), ("catch_up", ["cron"]),
+        ("timezone", ["cron"]), ("catch_up", ["cron"]), ("for_each", ["condition"]),
     ]
 
     /// Parses a condition, cron, alert or webhook trigger.
@@ -23,6 +23,8 @@ extension RunbookParser {
         }
         defer { reader.finish() }
         let kinds = reader.pairs(of: Self.kinds)
+        let forEachNode = reader.take("for_each")
+        let forEach = forEachNode.flatMap(self.triggerForEach)
         let holdsFor = reader.duration("for")
         let labels = reader.named("labels", "a mapping of labels to values")
         let parameters = reader.named("parameters", "a mapping of parameters to labels or expressions")
@@ -59,8 +61,13 @@ extension RunbookParser {
             )
         } else if let condition = reader.requiredExpression("condition", because: "or 'alert:', 'webhook:', 'cron:'") {
             self.refuseKeys(of: "condition", reader)
+            // Without a valid 'for_each', every use of its variable would be reported too.
+            guard forEachNode == nil || forEach != nil else {
+                return
+            }
             syntax.triggers.append(
                 TriggerSyntax(
+                    forEach: forEach,
                     condition: condition,
                     parameters: self.arguments(parameters ?? [], reader),
                     holdsFor: holdsFor,
@@ -71,6 +78,22 @@ extension RunbookParser {
                 )
             )
         }
+    }
+
+    private func triggerForEach(_ node: YAMLNode) -> TriggerSyntax.ForEach? {
+        let example = "write for_each: { as: node, in: brokers }"
+        guard
+            var reader = MappingReader(node, what: "'for_each'", keys: .triggerForEach, sink: self.sink, help: example)
+        else {
+            return nil
+        }
+        defer { reader.finish() }
+        let name = reader.requiredText("as", because: "name the variable: as: node")
+        if let name {
+            self.checkName(name, what: "variable")
+        }
+        let nodes = reader.requiredExpression("in", because: "add the list of nodes: in: brokers")
+        return name.flatMap { name in nodes.map { TriggerSyntax.ForEach(name: name, nodes: $0) } }
     }
 
     /// Parses the inhibit rule (`unless`) of a trigger of the kind `trigger`.

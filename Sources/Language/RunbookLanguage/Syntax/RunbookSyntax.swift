@@ -68,6 +68,13 @@ package struct SelectionSyntax: Sendable {
 }
 
 package struct TriggerSyntax: Sendable {
+    /// `for_each: { as: NAME, in: NODES }`.
+    package struct ForEach: Sendable {
+        package var name: Spanned<String>
+        package var nodes: ExpressionSyntax
+    }
+
+    package var forEach: ForEach?
     package var condition: ExpressionSyntax
     /// The parameters for the run, computed from the condition's facts.
     package var parameters: [CallSyntax.Argument]

@@ -53,6 +53,7 @@ extension ManualRun {
             by: self.binding.requestedBy,
             isAnyway: self.isAnyway,
             locks: self.binding.plan.locks.map(\.name),
+            parameters: self.binding.parameters,
             at: moment
         )
     }

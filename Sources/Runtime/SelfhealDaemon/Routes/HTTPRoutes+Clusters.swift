@@ -8,17 +8,19 @@ import SelfhealEngine
 
 /// Assigns alerts to the monitors of their clusters.
 extension HTTPRoutes {
-    /// Returns the alerts of each monitor, and the number of alerts that no monitor gets.
+    /// Returns the alerts of each monitor, and the number of firing alerts that no monitor gets.
     ///
     /// `runbooks` holds the watched runbooks of each monitor.
     func route(_ alerts: [Alert], among runbooks: [[WatchedRunbook]]) -> (routed: [[Wanted]], unmatched: Int) {
         let router = self.monitors[0].current.router
         var routed = runbooks.map { _ in [Wanted]() }
         var unmatched = 0
-        for alert in alerts {
+        for sent in alerts {
             let concerned = runbooks.indices.flatMap { index in
-                runbooks[index].filter { $0.isConcerned(by: alert) }.map { (index: index, plan: $0.plan) }
+                runbooks[index].filter { sent.isFiring ? $0.isConcerned(by: sent) : $0.expects(sent) }
+                    .map { (index: index, plan: $0.plan) }
             }
+            let alert = sent.marked(isFiring: true)
             var isMatched = false
             for (index, plan) in concerned {
                 if let router, !plan.spansClusters, !plan.allSelections.isEmpty {
@@ -35,7 +37,7 @@ extension HTTPRoutes {
                 routed[index].append((plan.runbook, alert))
                 isMatched = true
             }
-            unmatched += isMatched ? 0 : 1
+            unmatched += isMatched || !sent.isFiring ? 0 : 1
         }
         return (routed, unmatched)
     }

@@ -66,7 +66,7 @@ extension HTTPRoutes {
 
     private func take(_ alerts: [Alert], of request: HTTPRequest, adding totals: inout Totals) async {
         let runbooks = self.monitors.map(\.current.watched)
-        let (routed, unmatched) = self.route(alerts.filter(\.isFiring), among: runbooks)
+        let (routed, unmatched) = self.route(alerts, among: runbooks)
         totals.unmatched += unmatched
         let wanted = routed.joined()
         var (taken, known, over) = (0, 0, 0)
@@ -76,23 +76,7 @@ extension HTTPRoutes {
             self.metrics.alerts(.resolved, over)
         }
         do {
-            // Send resolutions to the monitor before the store, or it could start runs for alerts that the store has
-            // closed. They are sent again below, which covers alerts that another request stores in between.
-            let ended = alerts.filter { !$0.isFiring && $0.kind == .alert }
-            if !ended.isEmpty {
-                self.send(.resolved(ended, at: self.engine.clock.now))
-            }
-            for batch in Self.batches(of: alerts.filter { !$0.isFiring }) {
-                let resolved = try await self.engine.resolve(batch) { alert in
-                    zip(self.monitors, runbooks).flatMap { monitor, watched in
-                        watched.filter { $0.trigger(for: alert) != nil }.map { ($0.plan.runbook, monitor.scope) }
-                    }
-                }
-                over += resolved.count
-                if !resolved.isEmpty {
-                    self.send(.resolved(resolved, at: self.engine.clock.now))
-                }
-            }
+            over = try await self.resolve(alerts.filter { !$0.isFiring }, among: runbooks)
             for (monitor, own) in zip(self.monitors, routed) {
                 for batch in Self.batches(of: own) {
                     let (new, duplicates) = try await monitor.receive(batch)
@@ -130,6 +114,49 @@ extension HTTPRoutes {
             200,
             "accepted \(totals.accepted), duplicate \(totals.duplicate), resolved \(totals.resolved)\(others)\n"
         )
+    }
+
+    /// Applies recoveries to the store and the monitors.
+    ///
+    /// - Returns: The number of those that ended an alert which waited or had started a run.
+    private func resolve(_ recoveries: [Alert], among runbooks: [[WatchedRunbook]]) async throws -> Int {
+        let open = try await self.engine.openAlerts(for: recoveries)
+        let bySubject = Dictionary(grouping: open) { $0.alert.subject }
+        // Send resolutions to the monitor before the store, or it could start runs for alerts that the store has
+        // closed. They are sent again below, which covers alerts that another request stores in between.
+        let ended = recoveries.filter { $0.kind == .alert }
+        if !ended.isEmpty {
+            self.send(.resolved(ended, at: self.engine.clock.now))
+        }
+        var matches: [(recovery: Alert, firing: Engine.OpenAlert)] = []
+        for batch in Self.batches(of: recoveries) {
+            let resolved = try await self.engine.resolve(batch) { alert in
+                zip(self.monitors, runbooks).flatMap { monitor, watched in
+                    watched.filter { $0.trigger(for: alert) != nil }.map { ($0.plan.runbook, monitor.scope) }
+                }
+            }
+            if !resolved.isEmpty {
+                self.send(.resolved(resolved, at: self.engine.clock.now))
+            }
+            for recovery in resolved {
+                let candidates = recovery.kind == .webhook ? open : bySubject[recovery.subject] ?? []
+                matches += candidates.filter { self.isRecovery(recovery, of: $0, among: runbooks) }.map {
+                    (recovery, $0)
+                }
+            }
+        }
+        var counted: Set<Alert> = []
+        for batch in Self.batches(of: matches) {
+            let areNew = try await self.engine.markRecovered(batch.map(\.firing))
+            counted.formUnion(zip(batch, areNew).filter(\.1).map(\.0.recovery))
+        }
+        return counted.count
+    }
+
+    private func isRecovery(_ alert: Alert, of firing: Engine.OpenAlert, among runbooks: [[WatchedRunbook]]) -> Bool {
+        let watched = self.monitors.firstIndex { $0.scope == firing.scope }.map { runbooks[$0] }
+        return watched?.first { $0.plan.runbook == firing.runbook }?.isRecovery(alert, of: firing.alert)
+            ?? (firing.alert.subject == alert.subject && alert.ends(incidentStart: firing.alert.began))
     }
 
     /// Splits a list into parts that fit one transaction.

@@ -178,7 +178,9 @@ struct HTTPRoutes: Sendable {
             return self.refused(request, HTTPAnswer(400, "an Idempotency-Key can have at most 96 bytes\n"))
         }
         do throws(AlertReader.Refusal) {
-            return await self.take([try AlertReader.webhook(name, request.body, identifier: identifier)], of: request)
+            let paths = self.runbooks.flatMap(\.labelNames)
+            let alert = try AlertReader.webhook(name, request.body, identifier: identifier, paths: paths)
+            return await self.take([alert], of: request)
         } catch {
             return self.refused(request, HTTPAnswer(400, error.message + "\n"))
         }

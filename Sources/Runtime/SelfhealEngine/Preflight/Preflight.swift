@@ -163,7 +163,26 @@ package struct Preflight {
         case .wait(let action): found += self.problems(with: action.probe, step)
         case .request, .choose, .parallel, .forEach, .call, .set, .pause, .finish: break
         }
-        return found.map { PreflightProblem(place: state.place, word: $0.word, message: $0.message, help: $0.help) }
+        return found.map { problem in
+            var mismatch = PreflightProblem(
+                place: state.place,
+                word: problem.word,
+                message: problem.message,
+                help: problem.help
+            )
+            mismatch.isWarning = self.handlesRefusal(step)
+            return mismatch
+        }
+    }
+
+    /// Whether the step is a command that only some runs send, and that has its own `if_refused`.
+    ///
+    /// The runs that do not need such a step must not be kept from starting by it.
+    private func handlesRefusal(_ step: PlanPreview.Step) -> Bool {
+        guard case .run = step.state.action, case .computed? = step.targets else {
+            return false
+        }
+        return step.state.routes.refused != step.state.routes.failed
     }
 
     /// The maximum number of steps to name for an empty selection.

@@ -139,6 +139,61 @@ extension Engine {
         try await self.store.answerAlerts(alerts, text)
     }
 
+    /// An alert that a recovery may end.
+    package struct OpenAlert: Sendable {
+        package enum State: Sendable {
+            case waiting(number: Int64)
+            case started(run: String)
+        }
+
+        package let state: State
+        package let runbook: String
+        package let scope: MonitorScope
+        package let alert: Alert
+    }
+
+    /// Returns the alerts that `recoveries` may end: those that wait, and those that started one of the latest runs.
+    ///
+    /// A webhook's recovery has other labels than the webhook, so no subject can be ruled out for it.
+    package func openAlerts(for recoveries: [Alert]) async throws -> [OpenAlert] {
+        guard !recoveries.isEmpty else {
+            return []
+        }
+        let subjects = recoveries.contains { $0.kind == .webhook } ? nil : Set(recoveries.map(\.subject))
+        var rows = try await self.store.waitingAlerts().map { (OpenAlert.State.waiting(number: $0.number), $0.row) }
+        rows += try await self.store.alertsOfRuns().map { (OpenAlert.State.started(run: $0.key), $0.value) }
+        let configuration = self.configuration
+        return rows.filter { subjects?.contains($1.subject) ?? true }.compactMap { state, row in
+            let owner = configuration.owner(ofStored: row.runbook)
+            return Alert(stored: row).map {
+                OpenAlert(state: state, runbook: owner.name, scope: owner.scope, alert: $0)
+            }
+        }
+    }
+
+    /// Records that these alerts have recovered, and says for each whether that is new.
+    package func markRecovered(_ alerts: [OpenAlert]) async throws -> [Bool] {
+        let now = self.clock.now.milliseconds
+        var ends: [AlertEnd] = []
+        var waiting: [Int64] = []
+        for alert in alerts {
+            var marker: AlertRow?
+            switch alert.state {
+            case .waiting(let number): waiting.append(number)
+            case .started(let run):
+                // The alert's own row says which run it started, so the recovery is kept like a delivery. No webhook has
+                // a space in its name.
+                marker = AlertRow(runbook: "-", subject: "recovery", began: run, at: now, body: "{}")
+                marker?.delivery = "of recovery"
+            }
+            ends.append(AlertEnd(subject: "recovery", delivery: marker) { _ in false })
+        }
+        if !waiting.isEmpty {
+            try await self.answer(waiting, Self.resolvedAnswer)
+        }
+        return try await self.store.resolveAlerts(ends, Self.resolvedAnswer)
+    }
+
     /// Answers the waiting alerts that these resolve, and makes a firing notification that arrives later count as a
     /// duplicate.
     ///
@@ -162,9 +217,12 @@ extension Engine {
                 alert.ends(incidentStart: $0)
             }
         }
-        let areNew = try await self.store.resolveAlerts(ends, "resolved before a run started")
+        let areNew = try await self.store.resolveAlerts(ends, Self.resolvedAnswer)
         return zip(alerts, areNew).filter(\.1).map(\.0)
     }
+
+    /// The answer to an alert that resolved while it waited.
+    private static let resolvedAnswer = "resolved before a run started"
 
     /// Performs one pruning step under the configured retention policy.
     package func pruneSomeRuns() async throws -> PruneResult {
