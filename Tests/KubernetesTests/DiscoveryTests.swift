@@ -210,7 +210,8 @@ extension OnKubernetes {
         // A pod beyond the StatefulSet's size does not stay for 'keep_missing', even while it is terminating.
         try namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":["example.com/slow"]}}"#)
         try namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":2}}"#)
-        try await daemon.writes("2 nodes")
+        try await daemon.writes("the configuration was reloaded")
+        try await waitUntil("the pod is removed") { try await project.run("config", "check").output.contains("2 nodes") }
         #expect(!daemon.output.contains("Discovery no longer lists"))
         try namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":null}}"#)
         try namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":0}}"#)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RootCauses
+import RunCore
 package import RunPlan
 package import RunStorage
 package import RunVocabulary
@@ -21,7 +22,11 @@ extension Engine {
     ///
     /// A command is journaled before it is sent, so whatever was observed before a `false` precedes every command.
     package func hasBegunChanges(_ binding: RunBinding) async -> Bool {
-        (try? await binding.changes(in: self.store.events(of: binding.run)))?.isEmpty != true
+        guard let events = try? await self.store.events(of: binding.run) else {
+            return true
+        }
+        // A replay hashes the whole inventory at a gate, and most journals have no command yet.
+        return events.contains { if case .began = $0 { true } else { false } } && !binding.changes(in: events).isEmpty
     }
 
     /// Stores the diagnosis, if there is one.
