@@ -36,6 +36,22 @@ import Testing
         #expect(report.areTracesReal)
     }
 
+    @Test func `the trigger can resolve at any point`() throws {
+        let text = Prover.runbook(
+            """
+              - { id: patience, when: "!run.trigger_resolved", pause: 10m }
+              - { id: early, when: run.trigger_resolved, finish: { outcome: not_needed } }
+              - { id: done, finish: { outcome: succeeded } }
+            """,
+            properties: """
+                  - possible: { ends: not_needed }
+                  - possible: { ends: succeeded }
+                """
+        )
+        let report = try Prover(begin: ["ensemble": [.up]]).report(on: text)
+        #expect(report.isProved, "violated: \(report.violated), not checked: \(report.notChecked)")
+    }
+
     // A proof covers every answer that a condition can distinguish, and no answer at all. Each answer has its own
     // branch, which must be reachable, and a branch that no answer leads to must not be. Conditions that can be unknown
     // come last.

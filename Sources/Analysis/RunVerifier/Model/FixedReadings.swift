@@ -20,7 +20,7 @@ struct FixedReadings {
         "mode", "zxid", "epoch", "data", "cluster_id", "node_count", "synced_followers", "quorum_size",
         "controller", "alive_brokers", "quorum_leader", "synced_voters", "lag_seconds", "lag_messages",
         "exit_status", "stdout", "status", "body", "json", "trusted", "days_left", "value", "values", "text",
-        "addresses", "ready", "pods", "ready_pods", "not_ready", "phase", "reason", "restarts",
+        "addresses", "ready", "pods", "ready_pods", "not_ready", "phase", "reason", "restarts", "trigger_resolved",
     ]
     private static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
         .subtracting(Self.flags).subtracting(OracleReadings.variedFields)

@@ -117,7 +117,7 @@ struct TraceReplay {
                 self.complete(ask)
             }
         case .started, .resumed, .cancelled, .answer, .began, .granted, .denied, .notified, .timer, .limit, .deadline,
-            .settled:
+            .settled, .triggerResolved:
             break
         }
     }
@@ -169,6 +169,7 @@ struct TraceReplay {
         case .progress(let progress): self.addLine(self.explorer.setting.rules.text(of: progress), importance: 2)
         case .resumed: self.addLine("the engine crashes, and the run is resumed", importance: 5, isInjectedFault: true)
         case .cancelled: self.addLine("an operator cancels the run", importance: 5, isInjectedFault: true)
+        case .triggerResolved: self.addLine("the trigger resolves", importance: 5)
         case .answer(let ask, let variant, let lie): self.notifyOfAnswer(ask, variant, lie)
         case .began(let ask):
             if case .act(let act) = self.runState.asks[ask] {

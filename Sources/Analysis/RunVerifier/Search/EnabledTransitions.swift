@@ -144,6 +144,9 @@ struct EnabledTransitions: Sendable {
         if setting.assumptions.cancels > 0 {
             self.addEdge(.cancelled, price: FaultBudget.cancel)
         }
+        if !runState.machine.isTriggerResolved, setting.view.reads(anyOf: ["trigger_resolved"], from: live) {
+            self.addEdge(.triggerResolved)
+        }
         if !setting.assumptions.isReduced {
             self.readNodes = rules.mask(rules.kinds.indices)
         }

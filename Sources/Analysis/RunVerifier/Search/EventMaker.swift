@@ -30,6 +30,7 @@ struct EventMaker: Sendable {
         case .started: .started
         case .resumed: .resumed
         case .cancelled: .cancelled
+        case .triggerResolved: .triggerResolved
         case .answer(let ask, let variant, let lie):
             .answer(ask, self.reports(runState.asks[ask], variant, lie, clusterState))
         case .began(let ask): .began(ask)

@@ -12,6 +12,7 @@ enum Move: Hashable, Sendable {
     case started
     case resumed
     case cancelled
+    case triggerResolved
     /// The answer to a probe.
     ///
     /// `variant` selects among the answers of unmodelled programs.
@@ -82,7 +83,7 @@ extension Move {
         switch self {
         case .fault, .progress: true
         case .started, .resumed, .cancelled, .answer, .began, .ended, .printed, .exited, .granted, .denied, .notified,
-            .timer,
+            .timer, .triggerResolved,
             .limit, .deadline, .settled:
             false
         }

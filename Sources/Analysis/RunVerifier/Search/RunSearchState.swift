@@ -31,6 +31,7 @@ struct RunSearchState: Sendable {
         case started
         case resumed
         case cancelled
+        case triggerResolved
         case answer(Int, [ProbeReport])
         case began(Int)
         /// A command ended.
@@ -162,6 +163,7 @@ struct RunSearchState: Sendable {
         case .started: return .started(at: self.now)
         case .resumed: return .resumed(at: self.now)
         case .cancelled: return .cancelRequested(by: "somebody", because: "", at: self.now)
+        case .triggerResolved: return .triggerCleared(what: "", at: self.now)
         case .answer(let index, let reports):
             // An observation always comes strictly after the preceding action.
             self.now = self.now + Milliseconds(1)

@@ -406,6 +406,9 @@ extension RunContext {
             fingerprint.mix(self.failedStep)
             fingerprint.mix(self.reason)
         }
+        if self.isTriggerResolved, view.reads(anyOf: ["trigger_resolved"], from: live) {
+            fingerprint.mix("trigger_resolved")
+        }
         if view.readsElapsed {
             fingerprint.mix(UInt64(bitPattern: self.now.elapsed(since: self.startedAt).count))
         }

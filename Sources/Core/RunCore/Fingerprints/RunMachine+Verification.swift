@@ -14,6 +14,10 @@ extension RunMachine {
         return fingerprint
     }
 
+    package var isTriggerResolved: Bool {
+        self.knowledge.isTriggerResolved
+    }
+
     /// The run's pending timers and deadlines.
     package struct Clocks: Hashable, Sendable {
         /// The pending timers, earliest first: probes, retries, and the ends of pauses and gates.
