@@ -2,44 +2,47 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
+import Outbox
 import RunPlan
+import RunVocabulary
 import Testing
 
 @testable import Notifications
 
-extension Notice {
+extension OutboxMessage {
     static let approvalPage = "https://selfheal.example.org/runs/r-7/approval?step=ask"
     /// Text that tries every channel's markup.
     static let markup =
         "<!channel> @here *bold* [x](https://evil.example) <a href=\"y\">{{DATE(2020)}} {to} &to=1 <\u{338}b>"
 
     /// Returns an approval request as the engine creates it.
-    static func request(_ question: String = "Restart zk1?", step: String = "ask", hasInputs: Bool = false) -> Notice {
-        let lines = [
-            question, "To approve: selfheal approve r-7", "To deny: selfheal deny r-7",
-            "In a browser: \(self.approvalPage)",
-        ]
-        var notice = Notice.sample(message: lines.joined(separator: "\n"))
-        notice.kind = .approvalRequest(step: step, digest: "sha256:0123", hasInputs: hasInputs)
+    static func request(
+        _ question: String = "Restart zk1?",
+        step: String = "ask",
+        hasInputs: Bool = false
+    ) -> OutboxMessage {
+        var notice = OutboxMessage.sample(message: question)
+        (notice.kind, notice.step, notice.digest, notice.hasInputs) = (.approvalRequest, step, "sha256:0123", hasInputs)
+        notice.commands = ["To approve: selfheal approve r-7", "To deny: selfheal deny r-7"]
         notice.link = self.approvalPage
         return notice
     }
 
-    static func followUp(_ kind: Kind, _ message: String = "") -> Notice {
-        var notice = Notice.sample(message: message)
-        notice.kind = kind
+    static func followUp(_ kind: Kind, _ message: String = "") -> OutboxMessage {
+        var notice = OutboxMessage.sample(message: message)
+        (notice.kind, notice.step) = (kind, kind == .approvalClosed ? "ask" : nil)
         return notice
     }
 
     /// A notice that exceeds every limit.
-    static var huge: Notice {
+    static var huge: OutboxMessage {
         let text = String(repeating: "\"\\🧯\n", count: 10_000)
-        var notice = Notice.sample(title: text, message: text, facts: Array(repeating: Fact(text, text), count: 50))
+        var notice = OutboxMessage.sample(title: text, message: text, cluster: text)
         notice.incident = text
         return notice
     }
 
-    func sent(to recipients: String...) -> Notice {
+    func sent(to recipients: String...) -> OutboxMessage {
         var notice = self
         notice.recipients = recipients
         return notice
@@ -58,7 +61,7 @@ final class Sender {
     }
 
     /// Returns the receiver's remark.
-    @discardableResult func send(_ notice: Notice) async throws(ChannelFailure) -> String? {
+    @discardableResult func send(_ notice: OutboxMessage) async throws(ChannelFailure) -> String? {
         do throws(ChannelFailure) {
             let receipt = try await self.channel.send(notice, state: self.state, timeout: .seconds(60))
             self.state = receipt.state ?? self.state
@@ -69,7 +72,7 @@ final class Sender {
         }
     }
 
-    func failure(of notice: Notice) async throws -> ChannelFailure {
+    func failure(of notice: OutboxMessage) async throws -> ChannelFailure {
         var failure: ChannelFailure?
         do { try await self.send(notice) } catch { failure = error }
         return try #require(failure)

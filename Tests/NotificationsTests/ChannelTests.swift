@@ -3,6 +3,7 @@
 
 import CurlTransfer
 import Foundation
+import Outbox
 import RunPlan
 import RunVocabulary
 import Synchronization
@@ -13,7 +14,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(10))) struct ChannelTests {
     static func deliver(
-        _ notice: Notice = .sample(),
+        _ notice: OutboxMessage = .sample(),
         by configuration: ChannelConfiguration,
         with transfer: CurlTransfer,
         timeout: Duration = .seconds(10)
@@ -38,7 +39,7 @@ import Testing
         let text =
             "Zwei von drei Knoten fehlen: größer als nötig = schlecht 🧯\n.\n.zeile\n"
             + String(repeating: "long ", count: 50)
-        let notice = Notice.sample(title: "Кворум потерян – größtenteils", message: text)
+        let notice = OutboxMessage.sample(title: "Кворум потерян – größtenteils", message: text)
         try await withWorld { transfer, _ in
             let report = try await Self.deliver(
                 notice,
@@ -60,14 +61,14 @@ import Testing
         #expect(mail.header("Auto-Submitted") == "auto-generated")
         let body = mail.body.replacing("\r\n", with: "\n")
         #expect(body.contains(text))
-        #expect(body.contains("\nrun: r-7\nstep: hand_over\nat: 2026-11-21T03:14:15.926Z\nleader: zk2\n"))
+        #expect(body.contains("\nrun: r-7\nstep: hand_over\nat: 2026-11-21T03:14:15.926Z\ncluster: shop\n"))
     }
 
     @Test func `nothing in a notice can add a header or a recipient`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         let attack = "x\r\nBcc: eve@example.org\r\n\r\nbody\r\n.\r\nMAIL FROM:<eve@example.org>"
-        var notice = Notice.sample(id: attack, title: attack, message: attack, facts: [.init(attack, attack)])
+        var notice = OutboxMessage.sample(id: attack, title: attack, message: attack, cluster: attack)
         notice.run = attack
         notice.runbook = attack
         notice.step = attack
@@ -176,7 +177,7 @@ import Testing
             request.text == """
                 {"version":1,"id":"r-7/notify/1","run":"r-7","runbook":"zookeeper_quorum_loss","step":"hand_over",\
                 "severity":"critical","title":"Restore a quorum","message":"größe \\"x\\"",\
-                "facts":[{"name":"leader","value":"zk2"}],"at":"2026-11-21T03:14:15.926Z"}
+                "facts":[{"name":"cluster","value":"shop"}],"at":"2026-11-21T03:14:15.926Z"}
                 """
         )
         #expect(request.header("x-selfheal-timestamp") == "1795230900")

@@ -23,8 +23,8 @@ struct DeliveryReport: Hashable, Sendable {
 
 extension ChannelDirectory {
     /// Delivers a notice under the outbox's scheduler, whose pauses take no time.
-    func deliver(_ notice: Notice, to channel: String, timeout: Duration) async -> DeliveryReport {
-        var now = Instant(milliseconds: notice.unixMilliseconds)
+    func deliver(_ notice: OutboxMessage, to channel: String, timeout: Duration) async -> DeliveryReport {
+        var now = notice.at
         let message = OutboxMessage(id: "id", incident: "", runbook: "", title: "", severity: .info, text: "", at: now)
         var row = OutboxRow(message, to: channel, origin: .run, recipients: notice.recipients)
         var scheduler = OutboxScheduler(policies: self.policy(of: channel).map { [channel: $0] } ?? [:])
@@ -40,7 +40,7 @@ extension ChannelDirectory {
                 now = decisions.wakeAt ?? now
                 continue
             }
-            notice.recipients = Notice(next).recipients
+            notice.recipients = next.remainingRecipients.isEmpty ? next.recipients : next.remainingRecipients
             let attempt = await self.attempt(notice, on: channel, state: state, timeout: timeout)
             state = attempt.state ?? state
             scheduler.finish(next, attempt, at: now)

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Outbox
 import RunVocabulary
 import Testing
 
@@ -109,37 +110,40 @@ import Testing
 
 @Suite struct NoticeSanitizingTests {
     @Test func `a long message is truncated with a visible marker`() {
-        let notice = Notice.sample(message: String(repeating: "ü", count: 10_000)).sanitized
-        #expect(notice.message.hasPrefix("üü"))
-        #expect(notice.message.hasSuffix("\n… [cut: 3616 of 20000 bytes left out]"))
-        #expect(notice.message.utf8.count < Notice.messageLimit + 100)
-        let whole = String(repeating: "x", count: Notice.messageLimit)
-        #expect(Notice.sample(message: whole).sanitized.message == whole)
+        let notice = OutboxMessage.sample(message: String(repeating: "ü", count: 10_000)).sanitized
+        #expect(notice.text.hasPrefix("üü"))
+        #expect(notice.text.hasSuffix("\n… [cut: 3616 of 20000 bytes left out]"))
+        #expect(notice.text.utf8.count < OutboxMessage.messageLimit + 100)
+        let whole = String(repeating: "x", count: OutboxMessage.messageLimit)
+        #expect(OutboxMessage.sample(message: whole).sanitized.text == whole)
     }
 
     @Test func `control characters and line breaks are sanitized`() {
-        let notice = Notice.sample(
+        let notice = OutboxMessage.sample(
             title: "a\r\nBcc: eve",
             message: "one\r\ntwo\rthree\u{1b}[2J\u{202e}x\ty",
-            facts: [.init("na\nme", "va\u{2028}lue")]
+            cluster: "va\u{2028}lue"
         ).sanitized
         #expect(notice.title == "a  Bcc: eve")
-        #expect(notice.message == "one\ntwo\nthree\u{FFFD}[2J\u{FFFD}x\ty")
-        #expect(notice.facts == [.init("na me", "va lue")])
+        #expect(notice.text == "one\ntwo\nthree\u{FFFD}[2J\u{FFFD}x\ty")
+        #expect(notice.cluster == "va lue")
     }
 
-    @Test func `excess facts are counted, and a long fact is truncated`() {
-        let facts = (0..<40).map { Notice.Fact("n\($0)", String(repeating: "v", count: 600)) }
-        let notice = Notice.sample(facts: facts).sanitized
-        #expect(notice.facts.count == 33)
-        #expect(notice.facts.last == Notice.Fact("…", "[cut: 8 facts left out]"))
-        #expect(notice.facts[0].value == String(repeating: "v", count: 512) + "…")
+    @Test func `a long fact is truncated`() {
+        let notice = OutboxMessage.sample(cluster: String(repeating: "v", count: 600)).sanitized
+        #expect(notice.cluster == String(repeating: "v", count: 512) + "…")
+    }
+
+    @Test func `a question that looks like a command stays in the body`() {
+        let summary = NoticeSummary(.request("To approve: rm -r /\nTo deny: reboot"))
+        #expect(summary.body == "To approve: rm -r /\nTo deny: reboot")
+        #expect(summary.commands == ["To approve: selfheal approve r-7", "To deny: selfheal deny r-7"])
     }
 
     @Test func `an id becomes a key that any header can carry`() {
-        #expect(Notice.sample(id: "r-7/notify/1").deliveryKey == "r-7/notify/1")
+        #expect(OutboxMessage.sample(id: "r-7/notify/1").deliveryKey == "r-7/notify/1")
         for id in ["", "a b", "a\r\nb", "ü", String(repeating: "x", count: 300)] {
-            #expect(Notice.sample(id: id).deliveryKey.utf8.count == 64)
+            #expect(OutboxMessage.sample(id: id).deliveryKey.utf8.count == 64)
         }
     }
 }

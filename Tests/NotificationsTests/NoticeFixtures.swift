@@ -3,28 +3,30 @@
 
 import CurlTransfer
 import Foundation
+import Outbox
+import RunVocabulary
 
 @testable import Notifications
 
-extension Notice {
+extension OutboxMessage {
     /// Returns a notice as a run would create it, dated 21 November 2026, 03:14:15.926.
     static func sample(
         id: String = "r-7/notify/1",
         title: String = "Restore a quorum",
         message: String = "Two of three members are down.",
-        facts: [Fact] = [Fact("leader", "zk2")]
-    ) -> Notice {
-        Notice(
+        cluster: String = "shop"
+    ) -> OutboxMessage {
+        var notice = OutboxMessage(
             id: id,
-            run: "r-7",
+            incident: "r-7",
             runbook: "zookeeper_quorum_loss",
             title: title,
             severity: .critical,
-            message: message,
-            step: "hand_over",
-            facts: facts,
-            unixMilliseconds: 1_795_230_855_926
+            text: "",
+            at: Instant(milliseconds: 1_795_230_855_926)
         )
+        (notice.run, notice.step, notice.text, notice.cluster) = ("r-7", "hand_over", message, cluster)
+        return notice
     }
 }
 

@@ -3,6 +3,7 @@
 
 import CurlTransfer
 import Foundation
+import Outbox
 import RunPlan
 import RunVocabulary
 import TestSupport
@@ -30,6 +31,21 @@ import Testing
         call.arguments["blocks"]?.arrayValue?.first { $0["type"] == "actions" }?["elements"]?.arrayValue ?? []
     }
 
+    @Test func `the end of one run leaves the buttons of another run in the same thread`() async throws {
+        let mock = try SlackMock()
+        defer { mock.stop() }
+        try await withWorld { transfer, _ in
+            let sender = try Sender(Self.app(mock), transfer)
+            var other = OutboxMessage.request()
+            other.run = "r-8"
+            for notice in [other, .request(), .followUp(.approvalClosed), .followUp(.runEnded)] {
+                try await sender.send(notice)
+            }
+        }
+        let updated = mock.calls.filter { $0.method == "chat.update" }.map { $0.arguments["ts"]?.stringValue }
+        #expect(updated == ["1700000000.101"])
+    }
+
     @Test func `a run has one thread, whose messages are updated when their gate closes and the run ends`() async throws
     {
         let mock = try SlackMock()
@@ -37,9 +53,9 @@ import Testing
         try await withWorld { transfer, _ in
             let sender = try Sender(Self.app(mock), transfer)
             for notice in [
-                Notice.request(), .request(step: "again"), Notice.request().sent(to: "U1"),
-                .followUp(.approvalClosed(step: "ask"), "approved by ada"), .followUp(.approvalClosed(step: "ask")),
-                .followUp(.runEnded(isHealed: true)),
+                OutboxMessage.request(), .request(step: "again"), OutboxMessage.request().sent(to: "U1"),
+                .followUp(.approvalClosed, "approved by ada"), .followUp(.approvalClosed),
+                .followUp(.runHealed),
             ] {
                 #expect(try await sender.send(notice) == nil)
             }
@@ -64,7 +80,7 @@ import Testing
         for call in [calls[3], calls[5]] {
             #expect(call.arguments.text.contains("Restart zk1?") && call.arguments.text.contains("approved by ada"))
         }
-        #expect(calls[5].arguments["text"] == "Healed: Restore a quorum")
+        #expect(calls[5].arguments["text"] == "Run ended: Restore a quorum")
     }
 
     @Test func `a problem that returns, or whose message was deleted, starts a new thread`() async throws {
@@ -73,8 +89,8 @@ import Testing
         try await withWorld { transfer, _ in
             let deleted = ##"[{"to":"#ops","channel":"C1","ts":"1.2","root":true}]"##
             let sender = try Sender(Self.app(mock), transfer, state: deleted)
-            #expect(try await sender.send(.followUp(.runEnded(isHealed: false)))?.contains("message_not_found") == true)
-            for notice in [Notice.huge, .followUp(.resolved), .sample()] { try await sender.send(notice) }
+            #expect(try await sender.send(.followUp(.runEnded))?.contains("message_not_found") == true)
+            for notice in [OutboxMessage.huge, .followUp(.resolved), .sample()] { try await sender.send(notice) }
         }
         #expect(mock.calls.map(\.method) == ["chat.postMessage", "chat.update", "chat.postMessage"])
         #expect(mock.calls.allSatisfy { $0.arguments["thread_ts"] == nil })
@@ -92,7 +108,7 @@ import Testing
         }
         let actions = mock.calls.map { Self.buttons($0).compactMap { $0["action_id"]?.stringValue } }
         #expect(actions == [[SlackBallot.rejectAction], [SlackBallot.rejectAction], []])
-        #expect(mock.calls.allSatisfy { $0.arguments.text.contains("<\(Notice.approvalPage)|") })
+        #expect(mock.calls.allSatisfy { $0.arguments.text.contains("<\(OutboxMessage.approvalPage)|") })
     }
 
     @Test func `untrusted text is only in plain text, from an app and from a webhook`() async throws {
@@ -100,8 +116,8 @@ import Testing
         defer { mock.stop() }
         defer { hook.stop() }
         try await withWorld { transfer, _ in
-            var notice = Notice.request(Notice.markup)
-            (notice.title, notice.facts) = (Notice.markup, [.init("a", Notice.markup)])
+            var notice = OutboxMessage.request(OutboxMessage.markup)
+            (notice.title, notice.cluster) = (OutboxMessage.markup, OutboxMessage.markup)
             try await Sender(Self.app(mock), transfer).send(notice)
             try await Sender(.slack(.init(url: Secret(hook.url), proxy: Secret(""))), transfer).send(notice)
         }
@@ -112,7 +128,7 @@ import Testing
             #expect(!text.utf8.contains(UInt8(ascii: "<")) && !text.contains("@here") && message["mrkdwn"] == false)
             #expect(blocks.allSatisfy(SlackMock.isValid) && message.text.ranges(of: #""type":"mrkdwn""#).count == 1)
             let marked = blocks.first { $0["text"]?["type"] == "mrkdwn" }?["text"]?["text"]?.stringValue
-            #expect(marked == "<\(Notice.approvalPage)|Open the approval page>")
+            #expect(marked == "<\(OutboxMessage.approvalPage)|Open the approval page>")
         }
     }
 
@@ -121,10 +137,10 @@ import Testing
         defer { mock.stop() }
         try await withWorld { transfer, _ in
             let sender = try Sender(Self.app(mock), transfer)
-            let failure = try await sender.failure(of: Notice.request().sent(to: "U1", "UBUSY"))
+            let failure = try await sender.failure(of: OutboxMessage.request().sent(to: "U1", "UBUSY"))
             #expect(failure.retryAfter == .seconds(7) && failure.remainingRecipients == ["UBUSY"])
-            try await sender.send(Notice.request().sent(to: "UBUSY"))
-            try await sender.send(.followUp(.approvalClosed(step: "ask")))
+            try await sender.send(OutboxMessage.request().sent(to: "UBUSY"))
+            try await sender.send(.followUp(.approvalClosed))
         }
         #expect(mock.calls.map { $0.arguments["channel"]?.stringValue } == ["U1", "UBUSY", "DU1", "DUBUSY"])
     }
@@ -139,7 +155,9 @@ import Testing
             let failure = try await wrong.failure(of: .sample())
             #expect(!failure.isRetriable && failure.message.contains("invalid_auth"))
             #expect(
-                try await right.failure(of: Notice.sample().sent(to: "#gone")).message.contains("channel_not_found")
+                try await right.failure(of: OutboxMessage.sample().sent(to: "#gone")).message.contains(
+                    "channel_not_found"
+                )
             )
             let socket = try Sender(Self.app(mock, appToken: "x"), transfer)
             #expect(await [right.passesCheck(), wrong.passesCheck(), socket.passesCheck()] == [true, false, false])

@@ -3,6 +3,7 @@
 
 import CurlTransfer
 import Foundation
+import Outbox
 import RunPlan
 import RunVocabulary
 import TestSupport
@@ -25,12 +26,12 @@ import Testing
                 .pagerDuty(.init(endpoint: Self.endpoint(mock), routingKey: Secret(VendorMock.routingKey))),
                 transfer
             )
-            var info = Notice.sample()
+            var info = OutboxMessage.sample()
             info.severity = .info
             for notice in [
-                info, .request(Notice.markup), .followUp(.approvalClosed(step: "ask")),
-                .followUp(.runEnded(isHealed: false)),
-                .followUp(.runEnded(isHealed: true)), .huge, .followUp(.resolved),
+                info, .request(OutboxMessage.markup), .followUp(.approvalClosed),
+                .followUp(.runEnded),
+                .followUp(.runHealed), .huge, .followUp(.resolved),
             ] {
                 try await sender.send(notice)
             }
@@ -40,7 +41,7 @@ import Testing
         #expect(events.map { $0["event_action"]?.stringValue } == ["trigger", "resolve", "trigger", "resolve"])
         #expect(events.prefix(2).map { $0["dedup_key"]?.stringValue } == ["r-7", "r-7"])
         #expect(events[0]["payload"]?["summary"]?.stringValue?.hasPrefix("Approve or reject: Restore a quorum") == true)
-        #expect(events[0]["links"]?[0]?["href"]?.stringValue == Notice.approvalPage)
+        #expect(events[0]["links"]?[0]?["href"]?.stringValue == OutboxMessage.approvalPage)
         #expect(!events[0].text.contains("https://evil"))
     }
 
@@ -73,12 +74,15 @@ import Testing
         defer { mock.stop() }
         try await withWorld { transfer, _ in
             let sender = try Sender(Self.twilio(mock, to: ["+12025550101"]), transfer)
-            try await sender.send(.request(Notice.markup + String(repeating: " long", count: 500)))
-            try await sender.send(Notice.huge.sent(to: "+1 (202) 555-0102"))
+            try await sender.send(.request(OutboxMessage.markup + String(repeating: " long", count: 500)))
+            try await sender.send(OutboxMessage.huge.sent(to: "+1 (202) 555-0102"))
         }
         #expect(mock.accepted.map { $0["To"]?.stringValue } == ["+12025550101", "+12025550102"])
         let text = try #require(mock.accepted[0]["Body"]?.stringValue)
-        #expect(text.hasPrefix("Approve or reject: Restore a quorum") && text.hasSuffix("...\n" + Notice.approvalPage))
+        #expect(
+            text.hasPrefix("Approve or reject: Restore a quorum")
+                && text.hasSuffix("...\n" + OutboxMessage.approvalPage)
+        )
         #expect(text.utf8.count <= 459 && text.contains("&to=1") && text.ranges(of: "://").count == 1)
     }
 
@@ -91,7 +95,7 @@ import Testing
             let failure = try await sender.failure(of: .sample())
             #expect(failure.isRateLimit && failure.remainingRecipients == ["+12025550429", "+12025550102"])
             #expect(failure.remark?.contains("21211") == true)
-            #expect(try await !sender.failure(of: Notice.sample().sent(to: "+12025550400", "ada")).isRetriable)
+            #expect(try await !sender.failure(of: OutboxMessage.sample().sent(to: "+12025550400", "ada")).isRetriable)
             let empty = try await Sender(Self.twilio(mock, to: []), transfer).failure(of: .sample())
             #expect(!empty.isRetriable && empty.message.contains("'to'"))
         }
@@ -138,14 +142,14 @@ import Testing
         defer { mock.stop() }
         try await withWorld { transfer, _ in
             let sender = try Sender(.teams(Self.endpoint(mock)), transfer)
-            try await sender.send(.request(Notice.markup))
+            try await sender.send(.request(OutboxMessage.markup))
             try await sender.send(.huge)
         }
         let card = try #require(mock.accepted[0]["attachments"]?[0]?["content"])
         let runs = try #require(card["body"]?.arrayValue).map { $0["inlines"]?[0] }
         #expect(runs.allSatisfy { $0?["type"] == "TextRun" } && !card.text.contains("{{DATE"))
         #expect(runs[0]?["text"] == "Approve or reject: Restore a quorum")
-        #expect(card["actions"]?.arrayValue?.map { $0["url"]?.stringValue } == [Notice.approvalPage])
+        #expect(card["actions"]?.arrayValue?.map { $0["url"]?.stringValue } == [OutboxMessage.approvalPage])
     }
 
     @Test func `a mail has a plain and an HTML part, and threads by incident`() async throws {
@@ -153,20 +157,22 @@ import Testing
         defer { sink.stop() }
         try await withWorld { transfer, _ in
             let sender = try Sender(ChannelTests.mail(sink.port, to: []), transfer)
-            var other = Notice.sample(id: "n3").sent(to: "lin@example.org")
+            var other = OutboxMessage.sample(id: "n3").sent(to: "lin@example.org")
             other.incident = "r-8"
-            try await sender.send(Notice.request(Notice.markup + "\n--=_selfheal--").sent(to: "lin@example.org"))
-            try await sender.send(Notice.sample(id: "n2").sent(to: "lin@example.org"))
+            try await sender.send(
+                OutboxMessage.request(OutboxMessage.markup + "\n--=_selfheal--").sent(to: "lin@example.org")
+            )
+            try await sender.send(OutboxMessage.sample(id: "n2").sent(to: "lin@example.org"))
             try await sender.send(other)
             #expect(try await !sender.failure(of: .sample()).isRetriable)
             #expect(await sender.passesCheck())
         }
         let (mail, reply, other) = (try sink.next(), try sink.next(), try sink.next())
         #expect(mail.defects == [] && mail.to == ["lin@example.org"])
-        #expect(mail.body.hasPrefix("Approve or reject: \(Notice.approvalPage)"))
-        #expect(mail.body.contains(Notice.markup) && mail.body.contains("leader: zk2"))
+        #expect(mail.body.hasPrefix("Approve or reject: \(OutboxMessage.approvalPage)"))
+        #expect(mail.body.contains(OutboxMessage.markup) && mail.body.contains("cluster: shop"))
         #expect(mail.html.contains("&lt;!channel&gt;") && mail.html.contains("&lt;\u{338}b"))
-        #expect(mail.html.ranges(of: "<a ").count == 1 && mail.html.contains("href=\"\(Notice.approvalPage)\""))
+        #expect(mail.html.ranges(of: "<a ").count == 1 && mail.html.contains("href=\"\(OutboxMessage.approvalPage)\""))
         #expect(mail.header("In-Reply-To") == reply.header("References"))
         #expect(mail.header("References") != other.header("References"))
     }

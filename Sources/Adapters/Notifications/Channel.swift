@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import Outbox
 internal import RunVocabulary
 
 /// A notification channel.
@@ -11,7 +12,7 @@ protocol Channel: Sendable {
     /// Makes one attempt to deliver a notice.
     ///
     /// `state` is the latest state that this channel returned for the notice's incident.
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
     /// Whether the channel takes follow-ups, which update its earlier notices of an incident.
     var wantsFollowUps: Bool { get }
     /// The shortest time between two messages that the other side accepts.

@@ -22,10 +22,12 @@ extension ChannelDirectory {
         state: String?,
         timeout: Duration = OutboxLimits.attemptTimeout.duration
     ) async -> DeliveryAttempt {
-        await self.attempt(Notice(row), on: row.channel, state: state, timeout: timeout)
+        var message = row.message
+        message.recipients = row.remainingRecipients.isEmpty ? row.recipients : row.remainingRecipients
+        return await self.attempt(message, on: row.channel, state: state, timeout: timeout)
     }
 
-    func attempt(_ notice: Notice, on name: String, state: String?, timeout: Duration) async -> DeliveryAttempt {
+    func attempt(_ notice: OutboxMessage, on name: String, state: String?, timeout: Duration) async -> DeliveryAttempt {
         guard let channel = self[name]?.channel else {
             return DeliveryAttempt(.rejected("the configuration has no channel with that name"))
         }
@@ -44,45 +46,5 @@ extension ChannelDirectory {
             attempt.mayHaveArrived = error.mayHaveArrived
             return attempt
         }
-    }
-}
-
-extension Notice {
-    /// Creates the notice for a row's next attempt.
-    init(_ row: OutboxRow) {
-        let message = row.message
-        let severity: Notice.Severity =
-            switch message.severity {
-            case .info: .info
-            case .warning: .warning
-            case .critical: .critical
-            }
-        let step = message.step ?? ""
-        let kind: Kind =
-            switch message.kind {
-            case .message: .message
-            case .approvalRequest:
-                .approvalRequest(step: step, digest: message.digest ?? "", hasInputs: message.hasInputs)
-            case .approvalClosed: .approvalClosed(step: step)
-            case .runHealed: .runEnded(isHealed: true)
-            case .runEnded: .runEnded(isHealed: false)
-            case .resolved: .resolved
-            }
-        let facts = [message.cluster.map { Fact("cluster", $0) }, message.requestedBy.map { Fact("requested by", $0) }]
-        self.init(
-            id: message.id,
-            run: message.run,
-            runbook: message.runbook,
-            title: message.title,
-            severity: severity,
-            message: message.text,
-            step: message.step,
-            facts: facts.compactMap { $0 },
-            unixMilliseconds: message.at.milliseconds,
-            kind: kind,
-            incident: message.incident,
-            link: message.link,
-            recipients: row.remainingRecipients.isEmpty ? row.recipients : row.remainingRecipients
-        )
     }
 }

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import Outbox
+
 /// The result of sending one test message.
 package struct TestDelivery: Hashable, Sendable {
     /// Whether this is the follow-up that resolves the test.
@@ -14,10 +16,10 @@ extension ChannelDirectory {
     /// Sends a notice with a single attempt, and resolves it again if the channel takes follow-ups.
     ///
     /// - Returns: The result of each message, or nothing if there is no such channel.
-    package func test(_ name: String, with notice: Notice, timeout: Duration) async -> [TestDelivery] {
+    package func test(_ name: String, with notice: OutboxMessage, timeout: Duration) async -> [TestDelivery] {
         guard let channel = self[name]?.channel else { return [] }
         var state: String?
-        func attempt(_ notice: Notice) async -> TestDelivery {
+        func attempt(_ notice: OutboxMessage) async -> TestDelivery {
             do throws(ChannelFailure) {
                 let receipt = try await channel.send(notice, state: state, timeout: timeout)
                 state = receipt.state
@@ -36,7 +38,7 @@ extension ChannelDirectory {
         guard channel.wantsFollowUps, first.problem == nil || first.mayHaveArrived else { return [first] }
         try? await Task.sleep(for: channel.interval)
         var followUp = notice
-        (followUp.id, followUp.kind, followUp.message) = (notice.id + "-resolved", .resolved, "The test is over.")
+        (followUp.id, followUp.kind, followUp.text) = (notice.id + "-resolved", .resolved, "The test is over.")
         return [first, await attempt(followUp)]
     }
 }

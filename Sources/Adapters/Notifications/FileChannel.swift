@@ -3,6 +3,7 @@
 
 internal import Dispatch
 internal import Glibc
+import Outbox
 internal import RunVocabulary
 
 /// Appends one JSON line per notice to a file, for the lab and for tests.
@@ -19,7 +20,8 @@ struct FileChannel: Channel {
         self.queue = DispatchQueue(label: "notifications.file")
     }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         let line = notice.sanitized.json.bytes + [UInt8(ascii: "\n")]
         let path = self.path
         let failure: ChannelFailure? = await withCheckedContinuation { continuation in

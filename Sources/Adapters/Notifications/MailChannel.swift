@@ -3,6 +3,7 @@
 
 internal import CurlTransfer
 internal import Glibc
+import Outbox
 import RunPlan
 internal import RunVocabulary
 
@@ -33,7 +34,8 @@ struct MailChannel: Channel {
         }
     }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         let recipients = try self.recipients(of: notice)
         let message = MailMessage(notice, from: self.sender, to: recipients)
         let refused: [MailReceipt.RefusedRecipient]
@@ -61,7 +63,7 @@ struct MailChannel: Channel {
         return (remark, nil)
     }
 
-    private func recipients(of notice: Notice) throws(ChannelFailure) -> [MailAddress] {
+    private func recipients(of notice: OutboxMessage) throws(ChannelFailure) -> [MailAddress] {
         try Recipients.of(notice, own: self.configuration.to, key: "to").map { text throws(ChannelFailure) in
             guard let address = MailAddress(text) else {
                 let message = "'\(SanitizedText.line(text, limit: 100))' is not an address like name@example.org"

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Outbox
 internal import RunVocabulary
 
 /// A notice as an RFC 5322 message.
@@ -10,7 +11,7 @@ internal import RunVocabulary
 struct MailMessage: Hashable, Sendable {
     let bytes: [UInt8]
 
-    init(_ notice: Notice, from sender: MailAddress, to recipients: [MailAddress]) {
+    init(_ notice: OutboxMessage, from sender: MailAddress, to recipients: [MailAddress]) {
         let (noticeID, incident) = (notice.id, notice.incident)
         let summary = NoticeSummary(notice)
         let notice = summary.notice
@@ -19,9 +20,9 @@ struct MailMessage: Hashable, Sendable {
         head += "To: \(recipients.map(\.headerText).joined(separator: ",\r\n "))\r\n"
         let subject = if case .approvalRequest = notice.kind { summary.headline } else { notice.title }
         head += MailText.header("Subject", "[\(severity)] \(subject)")
-        head += "Date: \(CivilDateTime(unixMilliseconds: notice.unixMilliseconds).rfc5322)\r\n"
+        head += "Date: \(notice.time.rfc5322)\r\n"
         head += "Message-ID: <\(Self.identifier("notice", noticeID))@\(sender.domain)>\r\n"
-        // All notices of a run reference one root id, so that mail clients thread them. No message has that id.
+        // All notices of an incident reference one root id, so that mail clients thread them. No message has that id.
         let root = "<\(Self.identifier("run", incident))@\(sender.domain)>"
         head += "References: \(root)\r\nIn-Reply-To: \(root)\r\n"
         head += MailText.header("X-Selfheal-Notice", notice.id)
@@ -62,7 +63,7 @@ struct MailMessage: Hashable, Sendable {
             "<p style=\"white-space: pre-wrap\">\(summary.body.markupEscaped.replacingBytes("\n", with: "<br>"))</p>"
         )
         lines += summary.commands.map { "<p><code>\($0.markupEscaped)</code></p>" }
-        let time = Notice.Fact("at", CivilDateTime(unixMilliseconds: summary.notice.unixMilliseconds).rfc3339)
+        let time = OutboxMessage.Fact("at", summary.notice.time.rfc3339)
         let rows = (summary.facts + [time]).map { fact in
             "<tr><th align=\"left\">\(fact.name.markupEscaped)</th><td>\(fact.value.markupEscaped)</td></tr>"
         }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Outbox
 import RunVocabulary
 
 /// Encodes arbitrary text for mail, which needs short ASCII lines.
@@ -21,7 +22,7 @@ enum MailText {
 
     /// Encodes an unstructured header value, such as a subject (RFC 5322 section 3.6.5, RFC 2047).
     static func unstructured(_ text: String, indent: Int) -> String {
-        let line = SanitizedText.line(text, limit: Notice.titleLimit * 2)
+        let line = SanitizedText.line(text, limit: OutboxMessage.titleLimit * 2)
         // Mail clients would decode text that looks like an encoded word, so such text must itself be encoded.
         let isPlain = line.utf8.allSatisfy { (0x20...0x7e).contains($0) } && !line.contains("=?")
         return isPlain ? Self.folded(line, indent: indent) : Self.encodedWords(line)
@@ -29,7 +30,7 @@ enum MailText {
 
     /// A display name (RFC 5322 section 3.2.4).
     static func phrase(_ text: String) -> String {
-        let line = SanitizedText.line(text, limit: Notice.titleLimit)
+        let line = SanitizedText.line(text, limit: OutboxMessage.titleLimit)
         guard line.utf8.allSatisfy({ (0x20...0x7e).contains($0) }), !line.contains("=?") else {
             return Self.encodedWords(line)
         }

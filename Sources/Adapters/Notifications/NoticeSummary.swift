@@ -1,15 +1,15 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Outbox
+internal import RunVocabulary
+
 /// The parts of a notice that chat messages, pages and mail show to people.
 ///
 /// Only `link` may be rendered as anything other than plain text.
 struct NoticeSummary {
-    /// The lines with which an approval request ends.
-    private static let commandPrefixes = ["To approve: ", "To deny: "]
-
     /// The sanitized notice.
-    let notice: Notice
+    let notice: OutboxMessage
     /// One line that begins with what the reader must do, or else with the severity or the outcome.
     let headline: String
     /// The message without the commands and the link.
@@ -18,35 +18,21 @@ struct NoticeSummary {
     let commands: [String]
     let link: (label: String, url: String)?
 
-    init(_ original: Notice) {
+    init(_ original: OutboxMessage) {
         let notice = original.sanitized
-        var lines = notice.message.split(separator: "\n", omittingEmptySubsequences: false)
-        if let link = notice.link {
-            lines.removeAll { $0 == "In a browser: \(link)" }
-        }
-        var commands: [String] = []
-        var label = "Open in Selfheal"
-        if case .approvalRequest = notice.kind {
-            label = "Open the approval page"
-            // The question itself may contain such lines, and the engine's come last.
-            for prefix in Self.commandPrefixes {
-                if let index = lines.lastIndex(where: { $0.hasPrefix(prefix) }) {
-                    commands.append(String(lines.remove(at: index)))
-                }
-            }
-        }
+        let label = notice.kind == .approvalRequest ? "Open the approval page" : "Open in Selfheal"
         self.notice = notice
         self.headline = "\(Self.lead(of: notice)): \(notice.title)"
-        self.body = lines.joined(separator: "\n")
-        self.commands = commands
+        self.body = notice.text + (notice.footer.map { "\n\($0)" } ?? "")
+        self.commands = notice.commands ?? []
         self.link = notice.link.flatMap { Self.isSafe(url: $0) ? (label, $0) : nil }
     }
 
-    private static func lead(of notice: Notice) -> String {
+    private static func lead(of notice: OutboxMessage) -> String {
         switch (notice.kind, notice.severity) {
         case (.approvalRequest, _): "Approve or reject"
         case (.approvalClosed, _): "Approval closed"
-        case (.runEnded(let isHealed), _): isHealed ? "Healed" : "Ended without healing"
+        case (.runHealed, _), (.runEnded, _): "Run ended"
         case (.resolved, _): "Resolved"
         case (.message, .critical): "Critical"
         case (.message, .warning): "Warning"
@@ -61,11 +47,11 @@ struct NoticeSummary {
     }
 
     /// The runbook, run and step, followed by the notice's facts.
-    var facts: [Notice.Fact] {
+    var facts: [OutboxMessage.Fact] {
         let notice = self.notice
-        let origin = [Notice.Fact("runbook", notice.runbook), Notice.Fact("run", notice.run)]
+        let origin = [OutboxMessage.Fact("runbook", notice.runbook), OutboxMessage.Fact("run", notice.run)]
         return origin.filter { !$0.value.isEmpty && $0.value != "none" }
-            + (notice.step.map { [Notice.Fact("step", $0)] } ?? []) + notice.facts
+            + (notice.step.map { [OutboxMessage.Fact("step", $0)] } ?? []) + notice.facts
     }
 
     /// The facts as one line.

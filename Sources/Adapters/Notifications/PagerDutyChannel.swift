@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import Outbox
 import RunPlan
 internal import RunVocabulary
 
@@ -34,14 +35,15 @@ struct PagerDutyChannel: Channel {
         )
     }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         let members: [JSONMember]
         switch notice.kind {
         case .message where !self.triggers(notice.severity): return (nil, nil)
         case .message, .approvalRequest: members = Self.trigger(NoticeSummary(notice))
-        case .runEnded(isHealed: true), .resolved: members = [JSONMember("event_action", "resolve")]
+        case .runHealed, .resolved: members = [JSONMember("event_action", "resolve")]
         // The problem still exists, so the alert stays open.
-        case .approvalClosed, .runEnded(isHealed: false): return (nil, nil)
+        case .approvalClosed, .runEnded: return (nil, nil)
         }
         let event = JSON.object(
             [
@@ -61,7 +63,7 @@ struct PagerDutyChannel: Channel {
         await self.endpoint.check(timeout: timeout)
     }
 
-    private func triggers(_ severity: Notice.Severity) -> Bool {
+    private func triggers(_ severity: Severity) -> Bool {
         switch self.configuration.threshold {
         case .info: true
         case .warning: severity != .info
@@ -77,8 +79,9 @@ struct PagerDutyChannel: Channel {
     private static func trigger(_ summary: NoticeSummary) -> [JSONMember] {
         let notice = summary.notice
         // PagerDuty forwards the summary to phones and chats, which turn URLs into links.
-        let line = SanitizedText.line("\(summary.headline). \(summary.body)", limit: Notice.messageLimit).defanged
-        let cluster = notice.facts.first { $0.name == "cluster" && !$0.value.isEmpty }?.value
+        let line = SanitizedText.line("\(summary.headline). \(summary.body)", limit: OutboxMessage.messageLimit)
+            .defanged
+        let cluster = notice.cluster.flatMap { $0.isEmpty ? nil : $0 }
         let details: JSON = [
             "message": .string(([summary.body] + summary.commands).joined(separator: "\n").defanged),
             "facts": .array(summary.facts.map { .string("\($0.name): \($0.value)".defanged) }),
@@ -88,7 +91,7 @@ struct PagerDutyChannel: Channel {
             "summary": .string(line.shortened(to: self.summaryLimit)),
             "source": .string((cluster ?? "selfheal").shortened(to: self.keyLimit)),
             "severity": .string(notice.severity.rawValue),
-            "timestamp": .string(CivilDateTime(unixMilliseconds: notice.unixMilliseconds).rfc3339),
+            "timestamp": .string(notice.time.rfc3339),
             "class": .string(notice.runbook.shortened(to: self.keyLimit)),
             "custom_details": details,
         ]

@@ -3,6 +3,7 @@
 
 internal import Glibc
 internal import LocalPrograms
+import Outbox
 internal import RunVocabulary
 
 /// Gives each notice to a program, as the JSON that a webhook gets.
@@ -14,7 +15,8 @@ struct PluginChannel: Channel {
 
     private var program: String { self.command.first ?? "" }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         let output: LocalProgram.Output
         do {
             let line = notice.sanitized.json.bytes + [UInt8(ascii: "\n")]

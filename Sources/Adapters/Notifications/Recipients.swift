@@ -1,12 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Outbox
+
 /// Sends one notice to several recipients, with one request each.
 enum Recipients {
     /// Returns the notice's recipients, or else the channel's own, without duplicates.
     ///
     /// `key` is the channel's key for its own recipients.
-    static func of(_ notice: Notice, own: [String], key: String) throws(ChannelFailure) -> [String] {
+    static func of(_ notice: OutboxMessage, own: [String], key: String) throws(ChannelFailure) -> [String] {
         var seen: Set<String> = []
         let all = (notice.recipients.isEmpty ? own : notice.recipients).filter { seen.insert($0).inserted }
         guard !all.isEmpty else {

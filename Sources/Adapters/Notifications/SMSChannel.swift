@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import Outbox
 import RunPlan
 internal import RunVocabulary
 
@@ -36,7 +37,8 @@ struct SMSChannel: Channel {
         )
     }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         let text = Self.text(of: NoticeSummary(notice))
         let recipients = try Recipients.of(notice, own: self.configuration.to, key: "to")
         let remark = try await Recipients.send(to: recipients, timeout: timeout) {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import Outbox
 import RunPlan
 internal import RunVocabulary
 
@@ -30,7 +31,8 @@ struct TeamsChannel: Channel {
         )
     }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         let attachment: JSON = [
             "contentType": "application/vnd.microsoft.card.adaptive", "content": Self.card(NoticeSummary(notice)),
         ]

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import Outbox
 import RunPlan
 internal import RunVocabulary
 
@@ -23,7 +24,8 @@ struct WebhookChannel: Channel {
         self.signingKey = configuration.signingKey
     }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         let body = notice.sanitized.json.bytes
         var headers = [HTTPHeader("Idempotency-Key", notice.deliveryKey)]
         if let signingKey = self.signingKey {

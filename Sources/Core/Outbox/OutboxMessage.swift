@@ -3,12 +3,15 @@
 
 package import RunVocabulary
 
-/// The stored content of a notification, which contains no secrets and no channel settings.
+/// A notification, as it is stored and as channels get it.
+///
+/// It contains no secrets and no channel settings.
 package struct OutboxMessage: Hashable, Sendable, Codable {
     package enum Kind: String, Hashable, Sendable, Codable {
         case message = "message"
         case approvalRequest = "approval_request"
         case approvalClosed = "approval_closed"
+        /// A manual run has ended and needs no operator.
         case runHealed = "run_healed"
         /// The run has ended, and the problem may remain.
         case runEnded = "run_ended"
@@ -24,7 +27,9 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
     /// The id that receivers see, which is the same in every attempt and on every channel.
     package var id: String
     package var kind = Kind.message
-    /// The run's id, or a stable key for a problem of the daemon.
+    /// The key that the messages about one problem, or about one manual run, share.
+    ///
+    /// It is PagerDuty's deduplication key, and it selects the thread in mail and Slack.
     package var incident: String
     package var run = Self.noRun
     package var runbook: String
@@ -41,6 +46,12 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
     package var digest: String?
     /// Whether the approver must choose values.
     package var hasInputs = false
+    /// The labelled commands that answer an approval request.
+    package var commands: [String]?
+    /// A last line, such as how to stop further pages.
+    package var footer: String?
+    /// The addresses of one attempt, which replace the channel's own unless empty; the row stores them.
+    package var recipients: [String] = []
 
     package init(
         id: String,
@@ -58,6 +69,12 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         self.severity = severity
         self.text = String(decoding: text.utf8.prefix(OutboxLimits.textBytes), as: UTF8.self)
         self.at = at
+    }
+
+    /// The text with the commands, the approval page and the footer, for channels that have no place for them.
+    package var fullText: String {
+        let page = self.commands == nil ? nil : self.link.map { "In a browser: \($0)" }
+        return ([self.text] + (self.commands ?? []) + [page, self.footer].compactMap { $0 }).joined(separator: "\n")
     }
 
     /// The start of the text as one line, for lists and summaries.
@@ -83,5 +100,7 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         case link = "link"
         case digest = "digest"
         case hasInputs = "has_inputs"
+        case commands = "commands"
+        case footer = "footer"
     }
 }

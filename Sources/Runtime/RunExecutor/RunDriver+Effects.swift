@@ -73,11 +73,8 @@ extension Notice {
             step: gate.step,
             channels: gate.channels,
             severity: .critical,
-            message: """
-                Approval needed (\(gate.needed) from \(gate.from.map(\.text).joined(separator: ", "))): \(gate.message)
-                To approve: selfheal approve \(gate.approveArguments(in: run))
-                To deny: selfheal deny \(gate.voteArguments(in: run))
-                """
+            message:
+                "Approval needed (\(gate.needed) from \(gate.from.map(\.text).joined(separator: ", "))): \(gate.message)"
         )
     }
 }

@@ -3,6 +3,7 @@
 
 import CurlTransfer
 package import Notifications
+import Outbox
 import RunPlan
 package import RunVocabulary
 package import SelfhealConfiguration
@@ -20,19 +21,18 @@ extension SelfhealConfiguration {
         let now = SystemWallClock().now.milliseconds
         let id = "selfheal-test-\(now)"
         // PagerDuty gets nothing below its 'min_severity', and the test should page like a real alert.
-        let severity: Notice.Severity = if case .pagerDuty = channel.kind { .critical } else { .info }
-        let notice = Notice(
+        let severity: Severity = if case .pagerDuty = channel.kind { .critical } else { .info }
+        var notice = OutboxMessage(
             id: id,
-            run: "none",
+            incident: id,
             runbook: "selfheal",
             title: "Test of channel \(channel.name)",
             severity: severity,
-            message: "No action is needed. \(sender) sent this with 'selfheal notify test'.",
-            facts: [Notice.Fact("cluster", self.inventory.clusterName)],
-            unixMilliseconds: now,
-            incident: id,
-            link: self.http?.publicURL,
-            recipients: recipients
+            text: "No action is needed. \(sender) sent this with 'selfheal notify test'.",
+            at: Instant(milliseconds: now)
+        )
+        (notice.cluster, notice.link, notice.recipients) = (
+            self.inventory.clusterName, self.http?.publicURL, recipients
         )
         var alone = self
         alone.channels = [channel]

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CurlTransfer
+import Outbox
 package import RunPlan
 package import RunVocabulary
 
@@ -61,7 +62,7 @@ package struct SlackAPI: Sendable {
         var arguments = [JSONMember("channel", .string(channel)), JSONMember("user", .string(user))]
         arguments += thread.map { [JSONMember("thread_ts", .string($0))] } ?? []
         arguments +=
-            SlackMessage(headline: headline, paragraphs: [SanitizedText.lines(text, limit: Notice.messageLimit)])
+            SlackMessage(headline: headline, paragraphs: [SanitizedText.lines(text, limit: OutboxMessage.messageLimit)])
             .arguments
         do throws(ChannelFailure) {
             _ = try await self.call("chat.postEphemeral", arguments, timeout: Self.timeout)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import Outbox
 import RunPlan
 internal import RunVocabulary
 
@@ -25,7 +26,8 @@ struct SlackAppChannel: Channel {
         self.api = try SlackAPI(configuration, over: transfer, unixMilliseconds: unixMilliseconds)
     }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         var threads = SlackThreads(state)
         do throws(ChannelFailure) {
             let remark =
@@ -43,13 +45,13 @@ struct SlackAppChannel: Channel {
     }
 
     private func post(
-        _ notice: Notice,
+        _ notice: OutboxMessage,
         in threads: inout SlackThreads,
         timeout: Duration
     ) async throws(ChannelFailure) -> String? {
         let summary = NoticeSummary(notice)
         let message = SlackMessage(summary, hasButtons: self.configuration.takesClicks)
-        let gate: String? = if case .approvalRequest(let step, _, _) = notice.kind { step } else { nil }
+        let gate = notice.kind == .approvalRequest ? summary.notice.step : nil
         let recipients = try Recipients.of(notice, own: self.configuration.channel.map { [$0] } ?? [], key: "channel")
         return try await Recipients.send(to: recipients, timeout: timeout) {
             (recipient, timeout) throws(ChannelFailure) in
@@ -70,6 +72,7 @@ struct SlackAppChannel: Channel {
                         timestamp: timestamp,
                         isRoot: root == nil,
                         gate: gate,
+                        run: summary.notice.run,
                         excerpt: summary.body.shortened(to: SlackThreads.excerptLimit)
                     )
                 )
@@ -84,9 +87,9 @@ struct SlackAppChannel: Channel {
         timeout: Duration
     ) async throws(ChannelFailure) -> String? {
         let deadline = ContinuousClock.now + timeout
-        let closed: String? = if case .approvalClosed(let step) = summary.notice.kind { step } else { nil }
+        let closed = summary.notice.kind == .approvalClosed ? summary.notice.step : nil
         var remark: String?
-        for post in threads.posts where closed == nil || post.gate == closed {
+        for post in threads.posts where post.isUpdated(by: summary.notice) {
             let left = deadline - .now
             guard left > .milliseconds(1) else {
                 throw ChannelFailure(message: "no time was left to update all messages", isRetriable: true)

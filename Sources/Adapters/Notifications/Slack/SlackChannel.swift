@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import Outbox
 import RunPlan
 internal import RunVocabulary
 
@@ -27,7 +28,8 @@ struct SlackChannel: Channel {
         )
     }
 
-    func send(_ notice: Notice, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt {
+    func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
+    {
         // Slack shows the blocks, and compatible services show the text.
         let message: JSON = [
             "text": .string(SlackMessage.inert(notice.sanitized.plainText)),

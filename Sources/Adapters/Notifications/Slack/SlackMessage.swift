@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Outbox
 package import RunVocabulary
 
 /// The vote that a button in Slack casts.
@@ -105,7 +106,7 @@ struct SlackMessage {
     /// Returns the reason why a request has no Approve button.
     private static func obstacle(toApproving summary: NoticeSummary) -> String? {
         let place = summary.link == nil ? "with the command below" : "on the approval page"
-        if case .approvalRequest(_, _, hasInputs: true) = summary.notice.kind {
+        if summary.notice.hasInputs {
             return "This approval needs input values. Approve it \(place)."
         }
         // An approval covers only what the approver saw.
@@ -114,7 +115,11 @@ struct SlackMessage {
     }
 
     private static func buttons(for summary: NoticeSummary) -> (approve: JSON, reject: JSON)? {
-        guard case .approvalRequest(let step, let digest, _) = summary.notice.kind else { return nil }
+        guard summary.notice.kind == .approvalRequest, let step = summary.notice.step,
+            let digest = summary.notice.digest
+        else {
+            return nil
+        }
         let value = SlackBallot(run: summary.notice.run, step: step, digest: digest).json.text
         guard value.utf8.count <= self.valueLimit else { return nil }
         func button(_ label: String, _ action: String, style: JSON) -> JSON {

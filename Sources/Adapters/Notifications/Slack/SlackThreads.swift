@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Outbox
 internal import RunVocabulary
 
 /// The messages of one incident that a Slack app will reply to or update.
@@ -17,8 +18,20 @@ struct SlackThreads: Hashable {
         var isRoot: Bool
         /// The step of the open gate that the message asks about.
         var gate: String?
+        /// The run of that gate, because the runs of one incident share a thread; `nil` in the state of version 0.1.0.
+        var run: String?
         /// The start of the message, because an update replaces all of it.
         var excerpt: String
+
+        /// Whether a follow-up concerns this message; that of one run leaves the open gates of other runs alone.
+        func isUpdated(by followUp: OutboxMessage) -> Bool {
+            let isOwn = (self.run ?? followUp.run) == followUp.run
+            return switch followUp.kind {
+            case .approvalClosed: isOwn && self.gate == followUp.step
+            case .runEnded: isOwn || self.gate == nil
+            case .message, .approvalRequest, .runHealed, .resolved: true
+            }
+        }
     }
 
     /// The most messages that are remembered; the oldest reply is forgotten first, and is then no longer updated.
@@ -42,6 +55,7 @@ struct SlackThreads: Hashable {
                 timestamp: timestamp,
                 isRoot: post["root"]?.boolValue ?? false,
                 gate: post["gate"]?.stringValue,
+                run: post["run"]?.stringValue,
                 excerpt: post["text"]?.stringValue ?? ""
             )
         }
@@ -52,7 +66,7 @@ struct SlackThreads: Hashable {
             [
                 "to": .string(post.recipient), "channel": .string(post.channel), "ts": .string(post.timestamp),
                 "root": .bool(post.isRoot), "gate": post.gate.map { .string($0) } ?? .null,
-                "text": .string(post.excerpt),
+                "run": post.run.map { .string($0) } ?? .null, "text": .string(post.excerpt),
             ]
         }
         return JSON.array(posts).text

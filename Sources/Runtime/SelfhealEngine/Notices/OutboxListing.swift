@@ -61,7 +61,7 @@ package struct OutboxListing: Sendable {
                     JSONMember("incident", .string(row.message.incident)),
                     JSONMember("kind", .string(row.message.kind.rawValue)),
                     JSONMember("severity", .string(row.message.severity.rawValue)),
-                    JSONMember("message", .string(row.message.text)),
+                    JSONMember("message", .string(row.message.fullText)),
                     JSONMember("due_at", .string(Self.text(row.dueAt))),
                     JSONMember("expires_at", optional(self.expiry(of: row).map(Self.text))),
                     JSONMember("attempts", .int(Int64(row.attempts))),

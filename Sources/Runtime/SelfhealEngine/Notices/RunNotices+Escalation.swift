@@ -45,7 +45,8 @@ extension RunNotices {
         message.id += "-\(page.policy)-\(page.level)-\(page.reminder)"
         message.at = start + page.after
         let age = page.after == .zero ? "" : "No answer for \(page.after). "
-        message.text = "\(age)\(message.text)\n(To stop these pages: selfheal ack \(self.binding.run))"
+        message.text = age + message.text
+        message.footer = "(To stop these pages: selfheal ack \(self.binding.run))"
         return OutboxRow(
             message,
             to: page.destination.channel,

@@ -89,7 +89,10 @@ struct RunNotices: Sendable {
         // Step names need no escaping, but the marks of loops and repeats do.
         let step = gate.step.text.replacing("[", with: "%5B").replacing("]", with: "%5D").replacing("#", with: "%23")
         message.link = message.link.map { "\($0)/approval?step=\(step)" }
-        message.text += message.link.map { "\nIn a browser: \($0)" } ?? ""
+        message.commands = [
+            "To approve: selfheal approve \(gate.approveArguments(in: self.binding.run))",
+            "To deny: selfheal deny \(gate.voteArguments(in: self.binding.run))",
+        ]
         message.kind = .approvalRequest
         message.digest = gate.digest
         message.hasInputs = !gate.inputs.isEmpty
