@@ -146,7 +146,10 @@ let package = Package(
         module("Core/RunCore", ["CELExpressions", "RunPlan", "RunVocabulary"]),
         module(
             "Core/Monitoring",
-            ["CELExpressions", "CronCalendar", "KeyTables", "RunCore", "RunPlan", "RunVocabulary"]
+            [
+                "CELExpressions", "CronCalendar", "Escalations", "KeyTables", "Outbox", "RunCore", "RunPlan",
+                "RunVocabulary",
+            ]
         ),
 
         // Analysis: runs Core without hosts. Pure.

@@ -212,7 +212,7 @@ extension OnKubernetes {
         try namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":2}}"#)
         try await daemon.writes("the configuration was reloaded")
         try await waitUntil("the pod is removed") {
-            try await project.run("config", "check").output.contains("2 nodes")
+            try await project.run("config", "check").complaint.contains("2 nodes")
         }
         #expect(!daemon.output.contains("Discovery no longer lists"))
         try namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":null}}"#)

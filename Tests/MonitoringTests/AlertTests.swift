@@ -130,7 +130,7 @@ import Testing
         #expect(watching.launches.count == 1)
         watching.send(.resolved([one, two], at: watching.now))
         #expect(watching.machine.waitingAlerts == 0)
-        #expect(watching.notes.contains(.cleared("run-1", one.text)))
+        #expect(watching.notes.contains(.cleared("run-1", "\(one.text) has resolved")))
         #expect(watching.notified.contains { $0.contains("resolved") })
         watching.end(1)
         watching.wait(.minutes(90))
@@ -182,7 +182,7 @@ import Testing
         watching.send(.resolved([Self.alert("k1")], at: watching.now))
         #expect(watching.notes.isEmpty)
         watching.send(.resolved([alert], at: watching.now))
-        #expect(watching.notes == [.cleared("run-1", alert.text)])
+        #expect(watching.notes == [.cleared("run-1", "\(alert.text) has resolved")])
     }
 
     // MARK: Parsing

@@ -205,7 +205,7 @@ import Testing
             watching.wait(.seconds(60))
         }
         let cleared = watching.notes.filter { if case .cleared = $0 { true } else { false } }
-        #expect(cleared == [.cleared("run-1", "'nodes.exists(n, n.health == 'down')' is no longer true")])
+        #expect(cleared == [.cleared("run-1", "n1 has recovered")])
     }
 
     @Test(arguments: [

@@ -143,7 +143,7 @@ import Testing
         )
         next.wait(.minutes(30))
         #expect(next.launches.isEmpty)
-        #expect(next.notified.contains { $0.contains("until the trigger has cleared") } == (outcome == .succeeded))
+        #expect(next.notified.contains { $0.contains("ended as \(outcome.rawValue), but its trigger has been true") })
     }
 
     @Test(arguments: [(Milliseconds.minutes(1), 1), (.minutes(61), 0)])
@@ -166,7 +166,7 @@ import Testing
         hasActed: Bool
     ) throws {
         var watching = MonitorFixture([try Self.plan()], alerts: [Self.alert(1)])
-        watching.send(.runEnded(watching.run(1), .cancelled, hasActed: hasActed, at: watching.now))
+        watching.end(1, .cancelled, hasActed: hasActed)
         watching.send(.alerted([Self.alert(2, about: "n1", job: "b")], at: watching.now))
         watching.wait(.minutes(30))
         #expect(watching.launches.map(\.plan.hasEntryGate) == [false, hasActed])

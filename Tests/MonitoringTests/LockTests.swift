@@ -47,7 +47,7 @@ import Testing
         #expect(watching.machine.waitingAlerts == 1)
         let reason = watching.decision(on: "second")?.reason ?? ""
         #expect(reason.contains("run run-1 of 'first' holds the lock 'cluster'"), "\(reason)")
-        #expect(watching.notified.count == 1)
+        #expect(watching.notified.isEmpty, "a short wait for a lock pages no one")
         watching.wait(.minutes(30))
         #expect(watching.notified.count == 1)
         watching.wait(.minutes(40))

@@ -108,7 +108,10 @@ import Testing
     // MARK: Heartbeat
 
     @Test func `heartbeats are sent at the configured interval`() throws {
-        var watching = MonitorFixture([], settings: MonitorFixture.settings { $0.heartbeat = .minutes(60) })
+        var watching = MonitorFixture(
+            [],
+            settings: MonitorFixture.settings { ($0.heartbeat, $0.reportAfter) = (.minutes(60), .minutes(600)) }
+        )
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(59))
         #expect(watching.notified.isEmpty)

@@ -18,7 +18,11 @@ struct MonitorFixture {
     var answers: [NodeName: [String: Fact]] = [:]
     private(set) var now = Instant(milliseconds: 0)
     private(set) var launches: [Launch] = []
-    private(set) var notified: [String] = []
+    private(set) var notices: [MonitorNotice] = []
+    private(set) var resolved: [String] = []
+    private(set) var endedEscalations: [RunID] = []
+    /// The stored problems.
+    private(set) var problems: [Problem] = []
     private(set) var notes: [MonitorLogEvent] = []
     private(set) var decided: [Decision] = []
     private(set) var healthChecks: [(node: NodeName, at: Instant)] = []
@@ -87,6 +91,7 @@ struct MonitorFixture {
         down: [NodeName] = [],
         memory: [String: ConditionSnapshot] = [:],
         answers: [NodeName: [String: Fact]] = [:],
+        problems: [Problem] = [],
         at moment: Instant = Instant(milliseconds: 0)
     ) {
         let inventory = given ?? Self.inventory(nodes: count)
@@ -104,7 +109,8 @@ struct MonitorFixture {
             alerts: alerts,
             answered: answered,
             zones: zones,
-            watchedUntil: watchedUntil
+            watchedUntil: watchedUntil,
+            problems: problems
         )
         for node in inventory.nodes {
             self.answers[node.name] = answers[node.name] ?? ["serving": .bool(!down.contains(node.name))]
@@ -175,7 +181,11 @@ struct MonitorFixture {
                 }
                 self.send(.alerted(taken, at: self.now))
             case .answer(let numbers, let text): self.answered += numbers.map { ($0, text) }
-            case .notify(let notice): self.notified.append(notice.message)
+            case .record(let update):
+                self.notices += update.notices
+                self.resolved += update.resolutions.map(\.incident)
+                self.endedEscalations += update.endedEscalations
+                self.problems = update.problems ?? self.problems
             case .note(let note): self.notes.append(note)
             case .decided(let decision): self.decided.append(decision)
             }
@@ -196,9 +206,26 @@ struct MonitorFixture {
         self.now = end
     }
 
-    mutating func end(_ number: Int, _ outcome: RunOutcome = .succeeded) {
-        self.send(.runEnded(self.run(number), outcome, at: self.now))
+    mutating func end(
+        _ number: Int,
+        _ outcome: RunOutcome = .succeeded,
+        hasActed: Bool = false,
+        lastPage: String? = nil
+    ) {
+        var remarks = RunRemarks()
+        (remarks.hasActed, remarks.lastPage) = (hasActed, lastPage)
+        self.send(.runEnded(self.run(number), outcome, remarks, at: self.now))
     }
+
+    /// Closes the first open problem as an operator, and returns the reason for a refusal.
+    mutating func closeProblem() -> String? {
+        let id = self.machine.openProblems.first?.id ?? ""
+        let result = self.machine.close(problem: id, by: "ada", because: "", at: self.now)
+        self.follow(result.effects)
+        return result.refusal
+    }
+
+    var notified: [String] { self.notices.map(\.message) }
 
     /// The queued runbooks, in start order.
     var queue: [String] {

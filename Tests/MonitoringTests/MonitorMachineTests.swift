@@ -151,7 +151,11 @@ import Testing
         )
         #expect(
             after.contains {
-                if case .notify(let notice) = $0 { notice.message.contains("the disk is full") } else { false }
+                if case .record(let update) = $0 {
+                    update.notices.contains { $0.message.contains("the disk is full") }
+                } else {
+                    false
+                }
             }
         )
         #expect(machine.decision(on: "heal")?.kind == .refused)

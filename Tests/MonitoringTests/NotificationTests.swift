@@ -41,20 +41,21 @@ import Testing
         #expect(watching.notified.isEmpty)
         watching.wait(.minutes(2))
         #expect(watching.launches.isEmpty)
-        #expect(watching.notified.count == 1)
-        let text = watching.notified.first ?? ""
+        let reports = { (watching: MonitorFixture) in watching.notified.filter { $0.hasPrefix("These runbooks") } }
+        #expect(reports(watching).count == 1 && Set(watching.notices.map(\.incident)).count == 1)
+        let text = reports(watching).first ?? ""
         #expect(
             text.hasPrefix("These runbooks cannot start because their triggers cannot be evaluated: 'one' ("),
             "\(text)"
         )
         #expect(text.contains("'two' (") && text.contains("timed out"), "\(text)")
         watching.wait(.minutes(60))
-        #expect(watching.notified.count == 1)
+        #expect(reports(watching).count == 1)
         watching.answer(Self.up, from: "n2", "n3")
         watching.wait(.minutes(1))
         watching.answer(MonitorFixture.silence, from: "n2", "n3")
         watching.wait(.minutes(2))
-        #expect(watching.notified.count == 2, "it is another silence")
+        #expect(reports(watching).count == 2, "it is another silence")
     }
 
     @Test func `a late probe does not count as unknown`() throws {
@@ -117,7 +118,7 @@ import Testing
             watching.end(2 * number)
         }
         #expect(watching.launches.count == 60)
-        #expect(watching.notified.count { $0.hasPrefix("'alerting' is delayed") } == 1)
+        #expect(watching.notified.isEmpty, "a short wait for another run is not reported")
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
         watching.end(61)
@@ -136,5 +137,7 @@ import Testing
         }
         #expect(notificationSuppressed.count == 5)
         #expect(Set(notificationSuppressed + watching.notified).count == 15)
+        watching.wait(.minutes(11))
+        #expect(watching.notified.count == 15, "they are sent when the limit allows")
     }
 }

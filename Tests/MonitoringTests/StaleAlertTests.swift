@@ -103,6 +103,6 @@ import Testing
         watching.send(.runWaits("run-1", true, at: watching.now))
         watching.send(.resolved([alert.alert], at: watching.now))
         watching.send(.resolved([alert.alert], at: watching.now))
-        #expect(watching.notes == [.cleared("run-1", alert.alert.text)])
+        #expect(watching.notes == [.cleared("run-1", "\(alert.alert.text) has resolved")])
     }
 }

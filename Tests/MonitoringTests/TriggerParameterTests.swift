@@ -78,7 +78,7 @@ import Testing
         watching.wait(.minutes(3))
         #expect(watching.launches.map { $0.parameters["node"] } == [.string("n2"), .string("n3")])
         #expect(
-            watching.notes.contains(.cleared(watching.run(1), "its condition is no longer true for these parameters"))
+            watching.notes.contains(.cleared(watching.run(1), "n2 has recovered"))
         )
         watching.end(1)
         watching.wait(.minutes(3))

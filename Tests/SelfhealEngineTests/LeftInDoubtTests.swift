@@ -128,6 +128,9 @@ private final class SettlementRecorder: AttachedDaemon, AttachedMonitor {
     func nextRun() -> RunID { "none" }
     func explain(_ runbook: String?) async -> String? { nil }
     func admit(_ run: RunID) async -> String? { nil }
+    var problems: [ProblemStatus] { [] }
+    var waitingAlerts: Int { 0 }
+    func close(problem id: String, by person: PersonName, because reason: String) async -> String? { nil }
     func connectivityProblem() async -> String? { nil }
     func freezeChanged(to freeze: Freeze?, by person: PersonName) {}
     func settled(_ run: RunID) { self.runs.withLock { $0.append(run) } }

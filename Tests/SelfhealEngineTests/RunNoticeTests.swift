@@ -14,6 +14,7 @@ import RunVocabulary
 import SelfhealConfiguration
 import SocketAPI
 import Synchronization
+import SystemIO
 import Testing
 
 @testable import SelfhealEngine
@@ -138,16 +139,27 @@ import Testing
         await engine.close()
     }
 
-    @Test func `a problem of the daemon is resolved once, on the channels that take follow-ups`() async throws {
+    @Test func `a problem is stored with its page, and resolved on the channels that take follow-ups`() async throws {
         let fixture = Fixture()
         let (engine, attempts) = try Self.open(fixture)
-        await engine.resolve(problem: "listener", "There was no problem.")
-        await engine.announce(
-            MonitorNotice(severity: .critical, runbook: nil, message: "Closed.", incident: "listener")
+        let now = engine.clock.now
+        var monitor = MonitorMachine(
+            settings: MonitorSettings(),
+            inventory: fixture.configuration.inventory,
+            runbooks: []
         )
-        for text in ["Open again.", "Still open."] {
-            await engine.resolve(problem: "listener", text)
+        let events: [MonitorEvent] = [
+            .began(at: now), .raised("listener", .critical, message: "Closed.", at: now),
+            .cleared("listener", message: "Open again.", at: now),
+        ]
+        var stored: [Int] = []
+        for case .record(let update) in events.flatMap({ monitor.handle($0) }) {
+            var changes = OutboxChanges()
+            engine.noticeRoutes.add(update, at: now, to: &changes)
+            try await engine.store(update.problems, with: changes, in: .main)
+            stored.append(try await engine.problems(in: .main).count)
         }
+        #expect(stored == [1, 0])
         await engine.finishDeliveries(within: .minutes(5))
         let sent = await Self.take(3, from: attempts).map(\.row)
         #expect(sent.filter { $0.channel == "app" }.map(\.message.kind) == [.message, .resolved])

@@ -22,7 +22,7 @@ struct Selfheal: AsyncParsableCommand {
             CommandGroup(
                 name: "Daemon",
                 subcommands: [
-                    Serve.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self, Notify.self,
+                    Serve.self, StatusCommand.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self, Notify.self,
                     ClusterCommand.self, KubernetesOperator.self, DebugCommand.self, SupportBundleCommand.self,
                 ]
             ),
@@ -36,7 +36,8 @@ struct Selfheal: AsyncParsableCommand {
             CommandGroup(
                 name: "Operator",
                 subcommands: [
-                    Approve.self, Deny.self, Acknowledge.self, Cancel.self, Settle.self, KafkaCommand.self,
+                    Approve.self, Deny.self, Acknowledge.self, Cancel.self, Settle.self, CloseCommand.self,
+                    KafkaCommand.self,
                     TokenCommand.self,
                     LoginLink.self, AuditCommand.self,
                 ]

@@ -62,6 +62,8 @@ package struct MonitorSettings: Hashable, Settings {
     package var maintenance: [MaintenanceWindow] = []
     /// The interval of heartbeat notifications, or `nil` for none.
     package var heartbeat: Milliseconds?
+    /// How long a node may be down, or a start may wait for another run, before operators are notified.
+    package var reportAfter = Milliseconds.minutes(1)
     /// A waiting alert expires when its sender has not repeated it for this long.
     package var alertExpiry = Milliseconds.minutes(30)
     /// The retention policy.
@@ -168,6 +170,12 @@ extension MonitorSettings {
         Key("brake", .table(circuitBreakerKeys), "The circuit breaker for repeated runs of one runbook."),
         Key("flap", .table(flapKeys), "Flap detection. The state of a flapping node is unknown until it is stable."),
         Key("touch", .table(touchKeys), "Blast-radius limits, for manual and triggered runs."),
+        Key(
+            "report_after",
+            period,
+            \Self.reportAfter,
+            "The time after which the channels are notified of a failed node that nothing heals, or of a start that waits for another run."
+        ),
         Key("alert_expiry", period, \Self.alertExpiry, "A waiting alert expires if it is not repeated for this long."),
         Key(
             "heartbeat",

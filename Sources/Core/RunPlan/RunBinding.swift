@@ -37,6 +37,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var digestVersion: DigestVersion?
     /// The rules that decide this run; `nil` in runs that version 0.1.0 started.
     package var ruleVersion: RuleVersion?
+    /// The incident of the problem that a triggered run works on, or `nil` if its notifications stand alone.
+    package var incident: String?
 
     package init(
         run: RunID,
@@ -78,7 +80,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             requestedBy: self.requestedBy,
             requesterMayApprove: self.requesterMayApprove,
             digestVersion: self.digestVersion,
-            ruleVersion: self.ruleVersion
+            ruleVersion: self.ruleVersion,
+            incident: self.incident
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -105,6 +108,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let requesterMayApprove: Bool
         let digestVersion: DigestVersion?
         let ruleVersion: RuleVersion?
+        let incident: String?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -115,6 +119,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case requesterMayApprove = "requesterMayApprove"
             case digestVersion = "digestVersion"
             case ruleVersion = "ruleVersion"
+            case incident = "incident"
         }
     }
 
@@ -137,6 +142,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case requesterMayApprove = "requesterMayApprove"
         case digestVersion = "digestVersion"
         case ruleVersion = "ruleVersion"
+        case incident = "incident"
     }
 }
 

@@ -23,6 +23,7 @@ package struct AuditEvent: Sendable {
         case commandSettled = "command.settled"
         case freezeSet = "freeze.set"
         case freezeLifted = "freeze.lifted"
+        case problemClosed = "problem.closed"
         case credentialIssued = "credential.issued"
         case credentialRemoved = "credential.removed"
         case configurationLoaded = "configuration.loaded"

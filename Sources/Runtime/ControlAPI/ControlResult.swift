@@ -18,6 +18,8 @@ package enum ControlResult: Hashable, Sendable {
     /// `remaining` describes the freezes that still apply.
     case unfrozen(previousState: String, remaining: [String] = [])
     case explanation(String)
+    case status(StatusReport)
+    case closed(problem: String, summary: String)
     /// A new token or sign-in link, which is shown only this once.
     case credential(Secret<String>, note: String)
     case tokens([TokenEntry])
@@ -44,6 +46,8 @@ package enum ControlResult: Hashable, Sendable {
         case .unfrozen(let previousState, let remaining):
             "freeze lifted; it was \(previousState)\(remaining.map { "; still \($0)" }.joined())"
         case .explanation(let text): text
+        case .status(let report): (report.problems.count + report.omittedProblems).counted("open problem")
+        case .closed(let problem, let summary): "problem \(problem) is closed: \(summary)"
         case .credential(_, let note): note
         case .tokens(let tokens): tokens.count.counted("token")
         case .revoked(let id): "revoked \(id)"

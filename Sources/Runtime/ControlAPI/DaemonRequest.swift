@@ -11,6 +11,10 @@ package enum DaemonRequest: Hashable, Sendable, Codable {
     case unfreezeCluster(String)
     /// Asks why a runbook did or did not start; `nil` asks about every watched runbook.
     case why(runbook: String?, cluster: String? = nil)
+    /// Asks for the open problems and the state of one cluster, or of all for `nil`.
+    case status(cluster: String? = nil)
+    /// Closes a problem whose end the daemon cannot observe.
+    case closeProblem(String, because: String)
     case debug(DebugRequest)
 }
 

@@ -30,6 +30,8 @@ package protocol RemoteControl: ControlAPI, AccessRecorder {
 
     // MARK: Reading
 
+    /// Returns the open problems and the state of one cluster, or of all for `nil`.
+    func status(of cluster: String?, as principal: Principal) async throws(ControlFailure) -> StatusReport
     func nodes(as principal: Principal) async throws(ControlFailure) -> [NodeStatus]
     func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus]
     func channels(as principal: Principal) async throws(ControlFailure) -> [ChannelHealth]

@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunCore
+import RunCore
 import RunPlan
 import RunPorts
-package import RunVocabulary
+import RunVocabulary
 
 extension RunDriver.Dependencies {
     /// Sends the action with its secrets substituted, and masks them in the result.
@@ -62,19 +62,5 @@ extension RunDriver.Dependencies {
             report.isOutputCut = true
         }
         return self.secrets.mask(report).bounded(to: act.outputLimit)
-    }
-}
-
-extension Notice {
-    /// Creates the notice that approvers receive when a gate opens.
-    package init(asking gate: Gate, of run: RunID) {
-        self.init(
-            id: NoticeID("\(run)-\(gate.step)-gate"),
-            step: gate.step,
-            channels: gate.channels,
-            severity: .critical,
-            message:
-                "Approval needed (\(gate.needed) from \(gate.from.map(\.text).joined(separator: ", "))): \(gate.message)"
-        )
     }
 }

@@ -42,8 +42,8 @@ extension Engine {
                 )
                 run.person = summary.requestedBy == Self.daemonName.text ? nil : PersonName(summary.requestedBy)
                 run.subject = alerts[summary.id]?.concern
-                run.alert = alerts[summary.id]?.subject
-                run.alertBegan = alerts[summary.id]?.began ?? ""
+                run.alert = alerts[summary.id]?.alert
+                run.isScheduled = run.alert?.kind == .cron
                 run.isForCondition = run.person == nil && alerts[summary.id] == nil
                 let given = (try? JSON(parsing: summary.parameters)) ?? .null
                 if run.isForCondition {
@@ -58,8 +58,7 @@ extension Engine {
                 run.isWaiting = [.waitingForApproval, .inDoubt].contains(RunState(rawValue: summary.state))
                 return run
             }
-        for index in runs.indices
-        where runs[index].isWaiting && (!runs[index].locks.isEmpty || runs[index].alert != nil) {
+        for index in runs.indices where runs[index].isWaiting {
             // An unreadable run is reported when it is driven.
             let machine = try? await StoredRun(id: runs[index].run, store: self.store).machine()
             runs[index].isAsked = machine?.awaitsStartApproval ?? false
@@ -67,7 +66,7 @@ extension Engine {
         let window = self.configuration.watch.breakerWindow
         for index in runs.indices
         where runs[index].person == nil && self.clock.now.elapsed(since: runs[index].began) < window {
-            runs[index].hasActed = await self.hasActed(runs[index].run, ending: runs[index].outcome)
+            runs[index].remarks.hasActed = await self.hasActed(runs[index].run, ending: runs[index].outcome)
         }
         return runs
     }
@@ -75,7 +74,7 @@ extension Engine {
     /// Whether a cancelled or unneeded run changed anything.
     ///
     /// An unreadable run is assumed to have.
-    package func hasActed(_ run: RunID, ending outcome: RunOutcome?) async -> Bool {
+    private func hasActed(_ run: RunID, ending outcome: RunOutcome?) async -> Bool {
         guard outcome == .cancelled || outcome == .notNeeded else {
             return false
         }

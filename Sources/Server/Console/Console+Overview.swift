@@ -40,7 +40,11 @@ extension Console {
         let channels = try await self.control.channels(as: principal).compactMap { channel -> Fields? in
             channel.warning.map { ["name": channel.name.printable, "warning": $0.printable] }
         }
+        let status = try await self.control.status(of: nil, as: principal)
+        let problems = status.problems.prefix(Self.listLimit).map(Self.fields)
+        let count = urgent.count + status.problems.count { $0.state == "needs_operator" }
         let fields: Fields = [
+            "problems": problems, "isCalm": urgent.isEmpty && problems.isEmpty,
             "isOverview": true, "urgent": urgent.map { Fields($0) }, "active": Self.table(active),
             "recent": Self.table(recent), "channels": channels,
             "groups": Self.groups(of: nodes), "freezes": freezes, "why": await self.explanation(for: principal),
@@ -50,10 +54,19 @@ extension Console {
         ]
         return visit.page(
             "overview",
-            title: urgent.isEmpty ? "Overview" : "(\(urgent.count)) Overview",
+            title: count == 0 ? "Overview" : "(\(count)) Overview",
             fields,
             live: ""
         )
+    }
+
+    private static func fields(of problem: ProblemEntry) -> Fields {
+        [
+            "id": problem.id, "summary": problem.summary.printable, "detail": problem.detail.printable,
+            "runbook": problem.runbook, "cluster": problem.cluster, "run": problem.run,
+            "since": Fields.time(problem.since), "isClosable": problem.isClosable,
+            "tone": problem.state == "needs_operator" ? "bad" : "busy",
+        ]
     }
 
     /// The values of the template `run-table`.
@@ -94,6 +107,11 @@ extension Console {
     func freeze(_ visit: Visit) async throws -> HTTPAnswer {
         let request = DaemonRequest.freeze(because: try visit.form.required("reason"), cluster: visit.form["cluster"])
         _ = try await self.control.perform(request, as: visit.principal)
+        return visit.redirect(to: "")
+    }
+
+    func closeProblem(_ visit: Visit) async throws -> HTTPAnswer {
+        _ = try await self.control.perform(.closeProblem(visit[path: "problem"], because: ""), as: visit.principal)
         return visit.redirect(to: "")
     }
 

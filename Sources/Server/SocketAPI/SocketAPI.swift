@@ -26,7 +26,7 @@ package struct SocketAPI: Sendable {
                 }
             case "logLines", "isFollowing":
                 return self.log(try JSONDecoding.decode(from: body))
-            case "freeze", "unfreeze", "unfreezeCluster", "why", "debug":
+            case "freeze", "unfreeze", "unfreezeCluster", "why", "status", "closeProblem", "debug":
                 let request: DaemonRequest = try JSONDecoding.decode(from: body)
                 return Self.reply(try await OperatorAnswer { try await self.api.perform(request, as: self.principal) })
             case "createToken", "listTokens", "revokeToken", "loginLink":

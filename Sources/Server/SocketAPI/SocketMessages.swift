@@ -21,6 +21,7 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
     /// A new token or sign-in link.
     package var credential: String?
     package var tokens: [TokenEntry]?
+    package var status: StatusReport?
 
     /// Performs a request, and turns a ``ControlFailure`` into a refusal; other errors are thrown.
     package init(_ request: () async throws -> ControlResult) async throws {
@@ -31,6 +32,7 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
             case .question(_, _, _, let digest, let inputs): (self.digest, self.inputs) = (digest, inputs)
             case .credential(let secret, _): self.credential = secret.reveal()
             case .tokens(let tokens): self.tokens = tokens
+            case .status(let report): self.status = report
             default: break
             }
         } catch let failure as ControlFailure {

@@ -135,3 +135,16 @@ package struct UnfreezeBody: Hashable, Sendable, Codable {
         case cluster = "cluster"
     }
 }
+
+/// A request to close a problem.
+package struct CloseBody: Hashable, Sendable, Codable {
+    package var reason: String?
+
+    package init(reason: String?) {
+        self.reason = reason
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case reason = "reason"
+    }
+}

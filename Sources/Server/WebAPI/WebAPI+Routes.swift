@@ -43,6 +43,23 @@ extension WebAPI {
                     permissions: call.principal.permissions.map(\.text)
                 )
             },
+            .get(
+                "/status",
+                "getStatus",
+                "The open problems, unfinished runs, nodes, freezes and instances.",
+                rule: .permission(.read),
+                parameters: [Self.cluster]
+            ) { call in
+                try await control.status(of: call.request.query["cluster"], as: call.principal)
+            },
+            .post(
+                "/problems/{problem}/close",
+                "closeProblem",
+                "Closes a problem whose end the daemon cannot observe.",
+                rule: .permission(.cancel)
+            ) { (call, body: CloseBody) in
+                try await self.confirm(.closeProblem(call[path: "problem"], because: body.reason ?? ""), call)
+            },
             .get("/nodes", "listNodes", "The nodes and their health.", rule: .permission(.read)) {
                 try await control.nodes(as: $0.principal)
             },

@@ -26,8 +26,7 @@ final class SimulatedDaemon {
     /// The number of the last alert.
     var lastAlert: Int64 = 0
     var isAsking = false
-    /// Whether the run has sent a mutating action.
-    var hasActed = false
+    var remarks = RunRemarks()
     /// The outcome and end time of the last run, until the next one starts.
     var lastEnd: (ending: SimulationResult.Ending, at: Instant)?
 
@@ -136,7 +135,10 @@ extension Simulation {
         case .execute, .decline: break
         case .accept(let runRequests): self.accept(runRequests)
         case .answer(_, let text): self.note(.trigger, text)
-        case .notify(let notice): self.note(.notice, "\(notice.severity.rawValue) from the daemon: \(notice.message)")
+        case .record(let update):
+            for notice in update.notices {
+                self.note(.notice, "\(notice.severity.rawValue) from the daemon: \(notice.message)")
+            }
         case .note(let note): self.record(note)
         case .decided(let decision): self.record(decision)
         }
@@ -186,7 +188,10 @@ extension Simulation {
         case .cleared(_, let text):
             self.note(.trigger, "\(text); the run continues")
             self.handle(.triggerCleared(what: text, at: self.now))
-        case .missed(_, let text), .withdrawn(_, let text), .expired(_, _, let text): self.note(.trigger, text)
+        case .withdrawn(_, let reason):
+            self.note(.trigger, reason)
+            self.queue.add(.withdrawn(reason), at: self.now)
+        case .missed(_, let text), .expired(_, _, let text): self.note(.trigger, text)
         case .frozen(let freeze): self.note(.trigger, freeze.text)
         case .thawed(let person): self.note(.trigger, "\(person) lifts the freeze")
         case .notificationSuppressed(let notice): self.note(.notice, "suppressed by the rate limit: \(notice.message)")
@@ -237,9 +242,9 @@ extension Simulation {
             return
         }
         if let outcome = self.machine?.outcome {
-            let hasActed = self.watch?.hasActed ?? false
+            let remarks = self.watch?.remarks ?? RunRemarks()
             self.discardRun()
-            self.reportToMonitor(.runEnded(run, outcome, hasActed: hasActed, at: self.now))
+            self.reportToMonitor(.runEnded(run, outcome, remarks, at: self.now))
         } else if self.machine?.openGates.isEmpty == isAsking {
             self.watch?.isAsking = !isAsking
             self.reportToMonitor(.runWaits(run, !isAsking, at: self.now))
@@ -251,7 +256,7 @@ extension Simulation {
         self.machine = nil
         self.runWakesAt = nil
         self.watch?.isAsking = false
-        self.watch?.hasActed = false
+        self.watch?.remarks = RunRemarks()
         self.watch?.machine.lockConflicts = [:]
         self.healthChecks = [:]
         for inProgress in self.acts.values {
@@ -263,7 +268,7 @@ extension Simulation {
         self.choice = nil
         self.queue.removeAll { happening in
             switch happening {
-            case .healthChecked, .silence, .answered, .begins, .ends, .votes, .notified: true
+            case .healthChecked, .silence, .answered, .begins, .ends, .votes, .notified, .withdrawn: true
             case .fault, .start, .monitorRound, .watchWakes, .watchEnds, .sent, .monitored: false
             }
         }

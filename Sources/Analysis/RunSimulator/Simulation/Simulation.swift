@@ -41,6 +41,8 @@ package struct Simulation {
         case ends(EffectID)
         indirect case votes(StepKey, Scenario.Person)
         indirect case notified(Notice)
+        /// The daemon cancels a run whose cause ended before its start was approved.
+        case withdrawn(String)
     }
 
     /// The maximum number of events, far above what a six-hour wait with one probe per second needs.
@@ -312,6 +314,7 @@ package struct Simulation {
         case .begins(let act): self.begin(act)
         case .ends(let effect): self.end(effect)
         case .votes(let step, let person): self.vote(at: step, person)
+        case .withdrawn(let reason): self.handle(.cancelRequested(by: "selfheal", because: reason, at: self.now))
         case .notified(let notice):
             let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
             self.handle(.notified(notice.id, deliveries: deliveries, at: self.now))
@@ -353,6 +356,7 @@ package struct Simulation {
             self.runWakesAt = machine.wakeAt
             self.machine = machine
             for effect in effects {
+                self.watch?.remarks.add(effect)
                 self.perform(effect)
                 if let rules = self.scenario.escalation {
                     self.escalations.apply(effect, of: machine.binding, at: self.now, rules)

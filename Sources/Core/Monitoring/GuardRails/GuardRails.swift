@@ -140,23 +140,33 @@ struct GuardRails {
         }
     }
 
+    typealias Deferral = (firing: WatchedRunbook.Firing, reason: String, until: Instant?)
+
     /// Returns the first firing that is not deferred or already has a run, or else the oldest one.
     ///
     /// A mass failure causes thousands of firings, so a verdict that defers a whole trigger is computed only once.
     func nextFiring(
         of runbook: WatchedRunbook,
         at moment: Instant,
+        deferred: inout [Deferral],
         existingRun: (WatchedRunbook.Firing) -> RunID?
     ) -> (firing: WatchedRunbook.Firing, verdict: Verdict, isFree: Bool)? {
         var oldest: (firing: WatchedRunbook.Firing, verdict: Verdict, isFree: Bool)?
-        var deferredTriggers: Set<Int> = []
-        for firing in runbook.firings where firing.run != nil || !deferredTriggers.contains(firing.index) {
+        var deferredTriggers: [Int: (reason: String, until: Instant?)] = [:]
+        for firing in runbook.firings {
+            if firing.run == nil, let (reason, until) = deferredTriggers[firing.index] {
+                deferred.append((firing, reason, until))
+                continue
+            }
             let verdict = self.verdict(on: runbook, Cause(firing), at: moment)
-            guard case .hold(_, _, let onlySubject) = verdict, existingRun(firing) == nil else {
+            guard case .hold(let reason, let until, let onlySubject) = verdict, existingRun(firing) == nil else {
                 return (firing, verdict, true)
             }
             oldest = oldest ?? (firing, verdict, false)
-            deferredTriggers.formUnion(onlySubject ? [] : [firing.index])
+            deferred.append((firing, reason, until))
+            if !onlySubject {
+                deferredTriggers[firing.index] = (reason, until)
+            }
         }
         return oldest
     }
@@ -193,6 +203,12 @@ struct GuardRails {
             return .ask(because: text)
         }
         return verdict
+    }
+
+    /// Whether a start waits only for other runs, which usually end soon.
+    func waitsForOtherRuns(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Bool {
+        self.blanketHold(of: runbook, at: moment) == nil && self.holdForCommandsInDoubt(runbook) == nil
+            && (self.holdForOtherRuns(runbook, cause) ?? self.concurrencyHold(at: moment)) != nil
     }
 
     private func holdForOtherRuns(_ runbook: WatchedRunbook, _ cause: Cause) -> Verdict? {
@@ -449,6 +465,6 @@ struct GuardRails {
 extension KnownRun {
     /// A schedule is meant to repeat, so such a run is no sign of a problem that keeps returning.
     fileprivate var isSuccessfulScheduledRun: Bool {
-        self.alert?.hasPrefix(Alert.cronPrefix) == true && (self.outcome == .succeeded || self.outcome == .notNeeded)
+        self.isScheduled && (self.outcome == .succeeded || self.outcome == .notNeeded)
     }
 }

@@ -58,6 +58,12 @@ struct Maintenance: Hashable, Sendable {
     /// The offset of the wall clock from the monitor's clock.
     var offset = Milliseconds.zero
 
+    /// Describes the open window that names no runbooks, if there is one.
+    func holdOfAllRunbooks(at now: Instant) -> String? {
+        let windows = self.windows.filter { $0.runbooks == nil }
+        return Maintenance(windows: windows, zones: self.zones, offset: self.offset).hold("", at: now)?.text
+    }
+
     /// Returns the description and end of the window that defers a runbook the longest.
     func hold(_ runbook: String, at now: Instant) -> (text: String, until: Instant)? {
         let moment = now + self.offset

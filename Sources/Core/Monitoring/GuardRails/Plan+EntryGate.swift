@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import RunCore
+package import RunCore
 package import RunPlan
 package import RunVocabulary
 
@@ -136,5 +136,14 @@ extension PlanState {
 extension Destination {
     fileprivate func shiftedByOne() -> Destination {
         if case .state(let index) = self { .state(index + 1) } else { self }
+    }
+}
+
+extension RunMachine {
+    /// Whether the run still waits for approval to start.
+    package var awaitsStartApproval: Bool {
+        let plan = self.binding.plan
+        return self.outcome == nil && plan.hasEntryGate
+            && self.runningSteps.map(\.text) == plan[Plan.main].states.prefix(1).map(\.step.text)
     }
 }

@@ -90,6 +90,11 @@ package struct HealthModel: Hashable, Sendable {
         self.standings[node]?.health
     }
 
+    /// Whether the latest result of every monitor was up, although the hysteresis may not have changed the health yet.
+    func wasLastSeenUp(_ node: NodeName) -> Bool {
+        self.standings[node]?.opinions.allSatisfy { $0.candidate == .up } ?? false
+    }
+
     /// The number of nodes that have been probed.
     package var seen: Int {
         self.counts.reduce(0, +)

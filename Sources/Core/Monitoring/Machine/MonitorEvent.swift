@@ -28,9 +28,10 @@ package enum MonitorEvent: Hashable, Sendable {
     case runInDoubt(RunID, String, at: Instant)
     /// The run ended.
     ///
-    /// A `nil` outcome means that it was interrupted and needs an operator. `hasActed` says whether a cancelled or
-    /// unneeded run had changed anything.
-    case runEnded(RunID, RunOutcome?, hasActed: Bool = false, hasLeftDoubt: Bool = false, at: Instant)
+    /// A `nil` outcome means that it was interrupted and needs an operator.
+    indirect case runEnded(RunID, RunOutcome?, RunRemarks = RunRemarks(), hasLeftDoubt: Bool = false, at: Instant)
+    /// The run has sent a command that changes this node.
+    case runChanged(RunID, NodeName, at: Instant)
     /// Operators have resolved everything that an ended run left in doubt.
     case runSettled(RunID, at: Instant)
     /// An operator requests a run.
@@ -49,6 +50,10 @@ package enum MonitorEvent: Hashable, Sendable {
     case loadRead(LoadReading)
     case froze(Freeze, at: Instant)
     case thawed(by: PersonName, at: Instant)
+    /// The daemon has a problem of its own; `avoiding` are the channels whose failure it is.
+    indirect case raised(String, Severity, message: String, avoiding: [String] = [], at: Instant)
+    /// The daemon does not have the named problem.
+    case cleared(String, message: String, at: Instant)
 
     package var moment: Instant {
         switch self {
@@ -57,6 +62,7 @@ package enum MonitorEvent: Hashable, Sendable {
             .runWaits(_, _, let at),
             .runInDoubt(_, _, let at),
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
+            .runChanged(_, _, let at), .raised(_, _, _, _, let at), .cleared(_, _, let at),
             .asked(_, _, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
             at
@@ -80,7 +86,8 @@ package enum MonitorEffect: Hashable, Sendable {
     case accept([RunRequest])
     /// Persist the reason that these alerts start no run.
     case answer([Int64], String)
-    indirect case notify(MonitorNotice)
+    /// Store the problems and queue the notifications in one transaction, after all earlier updates.
+    indirect case record(ProblemUpdate)
     indirect case note(MonitorLogEvent)
     /// A runbook's decision changed.
     indirect case decided(Decision)
@@ -112,14 +119,18 @@ package struct Launch: Hashable, Sendable {
     ///
     /// The event that reports the start must repeat it.
     package var subject: String?
+    /// The incident of its problem, under which its notifications are sent.
+    package var incident: String?
 
     package init(
         plan: Plan,
         parameters: [String: Fact],
         reason: String,
         alert: AcceptedAlert? = nil,
-        subject: String? = nil
+        subject: String? = nil,
+        incident: String? = nil
     ) {
+        self.incident = incident
         self.plan = plan
         self.parameters = parameters
         self.reason = reason
@@ -133,11 +144,11 @@ package struct MonitorNotice: Hashable, Sendable {
     /// The runbook concerned, or `nil` for a notice about the daemon as a whole.
     package var runbook: String?
     package var message: String
-    /// The run or the lasting problem that it reports, if later notices may concern the same one.
+    /// The incident of the problem that it reports, or `nil` if it needs no resolution.
     package var incident: String?
-
-    /// The incident of a daemon that cannot reach most of its nodes.
-    package static let connectivity = "connectivity"
+    package var run: RunID?
+    /// The channels that must not get it, because it reports their failure.
+    package var avoiding: [String] = []
 
     package init(severity: Severity, runbook: String?, message: String, incident: String? = nil) {
         self.incident = incident
@@ -159,7 +170,7 @@ package enum MonitorLogEvent: Hashable, Sendable {
     ///
     /// The daemon passes this description to the run.
     case cleared(RunID, String)
-    /// The alert of a run resolved before the run was approved; the daemon cancels the run with this reason.
+    /// The cause of a run ended before the run was approved; the daemon cancels the run with this reason.
     case withdrawn(RunID, String)
     /// These waiting alerts were not repeated in time; the store accepts them again if they are.
     case expired([Int64], runbook: String, String)
@@ -258,8 +269,12 @@ package struct KnownRun: Hashable, Sendable {
     package var ended: Instant?
     package var outcome: RunOutcome?
     package var isWaiting = false
-    /// Whether a cancelled or unneeded run had changed anything.
-    package var hasActed = false
+    /// The remarks of an ended run; after a restart, only those that a rule needs are known.
+    package var remarks = RunRemarks()
+    /// The nodes that it has changed.
+    package var changedNodes: Set<NodeName> = []
+    /// The incident of a triggered run, if it is not the run's id.
+    package var incident: String?
     /// Whether the run ended with a command in doubt, and whether an operator has resolved it since.
     package var hasLeftDoubt = false
     var isSettled = false
@@ -267,8 +282,8 @@ package struct KnownRun: Hashable, Sendable {
     package var parameters: [String: Fact] = [:]
     /// The subject of an alert-triggered run, derived from the parameters that the alert supplied.
     package var subject: String?
-    /// The subject of the alert that it handles.
-    package var alert: String?
+    /// The alert that it handles, for a run from before a restart.
+    package var alert: Alert?
     /// The locks that it holds until it ends.
     package var locks: [String] = []
     /// Whether the run still waits for approval to start.
@@ -277,27 +292,20 @@ package struct KnownRun: Hashable, Sendable {
     package var isAsked = false
     /// Whether a condition started it, and not an alert or a schedule.
     package var isForCondition = false
+    package var isScheduled = false
     /// The operator who requested it, or `nil` if a trigger started it.
     package var person: PersonName?
     /// Whether the run was resumed after a daemon restart.
     package var isResumed = false
     /// Whether operators were notified that it is in doubt.
     var isDoubtNotified = false
-    /// Whether the run was notified that its trigger resolved.
-    var wasNotified = false
+    /// Whether its cause was observed to be over.
+    var isCauseOver = false
     /// The time until which a concurrency slot is reserved while the approval to start is being recorded.
     var slotReservedUntil: Instant?
     /// Whether the run was approved while no slot was free, and until when a freed slot is held for a new approval.
     var needsSlot = false
     var slotOfferedUntil: Instant?
-    /// The start time of its alert as reported by the sender, if known.
-    package var alertBegan = ""
-    /// The other firing alerts that this run answers: the start time of each, by its subject.
-    var duplicateAlerts: [String: String] = [:]
-    /// The text of its alert, once that has resolved.
-    var resolvedAlert: String?
-    /// Whether the daemon was asked to cancel it.
-    var isWithdrawn = false
 
     package init(run: RunID, runbook: String, began: Instant, ended: Instant? = nil, outcome: RunOutcome? = nil) {
         self.run = run
@@ -305,6 +313,11 @@ package struct KnownRun: Hashable, Sendable {
         self.began = began
         self.ended = ended
         self.outcome = outcome
+    }
+
+    /// Whether it is known to have changed anything.
+    var hasActed: Bool {
+        self.remarks.hasActed
     }
 
     /// The time from which cooldowns and limits are measured.

@@ -31,11 +31,9 @@ extension MonitorMachine {
     /// Those that are not new were already counted when they arrived.
     mutating func take(_ alerts: [AcceptedAlert], areNew: Bool = false) {
         let known = Dictionary(self.unmatchedAlerts.map { ($0.accepted.number, $0.until) }) { $1 }
-        var lost: [AcceptedAlert] = []
         if !areNew {
             self.unmatchedAlerts = []
         }
-        defer { self.notify(ofUnmatched: lost) }
         for accepted in alerts {
             let index = self.runbooks.firstIndex { $0.name == accepted.runbook }
             let callsOff = areNew ? index.flatMap { self.inhibit(by: accepted, $0) } : nil
@@ -46,7 +44,6 @@ extension MonitorMachine {
                 } else {
                     let end = known[accepted.number] ?? max(self.now, accepted.at) + Self.unmatchedGracePeriod
                     self.unmatchedAlerts.append(Stray(accepted: accepted, until: end))
-                    lost += known[accepted.number] == nil ? [accepted] : []
                 }
                 continue
             }
@@ -70,24 +67,33 @@ extension MonitorMachine {
     /// An answered alert is not accepted again, however often it is sent.
     private static let unmatchedGracePeriod = Milliseconds.minutes(60)
 
-    private mutating func notify(ofUnmatched lost: [AcceptedAlert]) {
-        guard let first = lost.first else {
+    /// Keeps a problem open while alerts wait without a runbook.
+    mutating func observeUnmatchedAlerts() {
+        guard !self.unmatchedAlerts.isEmpty || self.problems.keys[.daemon]?.isEmpty == false else {
             return
         }
-        let more = lost.count > 1 ? " and \(lost.count - 1) more" : ""
-        self.notify(
+        let name = self.label.map { "unmatched-alerts-\($0)" } ?? "unmatched-alerts"
+        guard let first = self.unmatchedAlerts.first?.accepted else {
+            return self.clear(name, "No alert waits without a runbook any more.")
+        }
+        let more = self.unmatchedAlerts.count > 1 ? " and others" : ""
+        self.raise(
+            name,
             .critical,
-            first.runbook,
             "No loaded runbook has a trigger for the waiting \(first.alert.text)\(more). It will be dropped "
                 + "unless such a runbook is loaded within \(Self.unmatchedGracePeriod)."
         )
     }
 
     mutating func giveUpStrays() {
-        let over = self.unmatchedAlerts.filter { $0.until <= self.now }.map(\.accepted.number)
+        let over = self.unmatchedAlerts.filter { $0.until <= self.now }.map(\.accepted)
         if !over.isEmpty {
             self.unmatchedAlerts.removeAll { [now = self.now] in $0.until <= now }
-            self.effects.append(.answer(over, "no loaded runbook has a trigger for it any more"))
+            let text = "no loaded runbook has a trigger for it any more"
+            self.effects.append(.answer(over.map(\.number), text))
+            for accepted in over {
+                self.dropProblem(of: accepted, text)
+            }
         }
     }
 
@@ -117,6 +123,9 @@ extension MonitorMachine {
         let reason = "\(self.reason(last)); \(text)\(isLast ? "" : "; other alerts are still waiting")"
         self.decide(Decision(runbook: runbook, kind: isLast ? .quiet : .holding, at: self.now, reason: reason))
         self.effects.append(.answer(over.map(\.accepted.number), text))
+        for waiting in over {
+            self.dropProblem(of: waiting.accepted, text)
+        }
     }
 
     /// Returns the reason that an alert starts no run yet, if its trigger needs more occurrences.
@@ -137,7 +146,7 @@ extension MonitorMachine {
         return isEnough ? nil : "'\(trigger.text)' \(text)"
     }
 
-    /// Drops the waiting alerts that have resolved, and notifies the runs that they started.
+    /// Drops the waiting alerts that have resolved, and ends the causes of their problems.
     mutating func resolve(_ alerts: [Alert]) {
         let subjects = Dictionary(alerts.map { ($0.subject, $0) }) { $1 }
         self.unmatchedAlerts.removeAll {
@@ -148,7 +157,7 @@ extension MonitorMachine {
             let reason = "\(text) resolved before a run started"
             self.decide(Decision(runbook: waiting.accepted.runbook, kind: .quiet, at: self.now, reason: reason))
         }
-        self.resolveRuns(by: subjects)
+        self.observeRecoveries(alerts)
     }
 
     /// Starts the runs that may start, and returns whether any alert is still waiting.
@@ -234,8 +243,9 @@ extension MonitorMachine {
                 && $0.trigger.kind == .alert
         }
         if !duplicateAlerts.isEmpty {
-            self.starting[Start(runbook: first.accepted.runbook, subject: first.concern)]?.duplicateAlerts =
-                Dictionary(duplicateAlerts.map { ($0.subject, $0.accepted.alert.began) }) { $1 }
+            let keys = duplicateAlerts.map { self.problem(of: $0) }.filter { $0.source == .alert }
+            self.starting[Start(runbook: first.accepted.runbook, subject: first.concern)]?.problems += keys
+            self.problems.starting.formUnion(keys)
             self.effects.append(
                 .answer(
                     duplicateAlerts.map(\.accepted.number),
@@ -265,11 +275,11 @@ extension MonitorMachine {
     private mutating func hold(_ waiting: AlertQueue.Waiting, because why: String, until end: Instant?) {
         let name = waiting.accepted.runbook
         let reason = "\(self.reason(waiting)); \(why)"
-        self.notifyOfWait(
-            self.runbooks[self.position(of: name)],
-            "'\(name)' is delayed: \(reason)",
-            until: end
-        )
+        let (runbook, key) = (self.runbooks[self.position(of: name)], self.problem(of: waiting))
+        let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(waiting), at: self.now)
+        if self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil) {
+            self.problems.report(key, runbook.plan.severity, "'\(name)' is delayed: \(reason)")
+        }
         self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))
     }
 
@@ -285,11 +295,11 @@ extension MonitorMachine {
             let text = "'autonomy: observe' only notifies, so no run was started"
             self.answer(waiting, .observed, "\(reason); \(text)")
             let parameters = try? runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
-            self.notifyOfPlannedRun(runbook, parameters ?? runbook.parameters, reason)
+            self.reportPlannedRun(for: self.problem(of: waiting), runbook, parameters ?? runbook.parameters, reason)
             return false
         case .refuse(let why):
             self.answer(waiting, .refused, "\(reason); \(why)")
-            self.notifyOfRefusal(runbook, reason, why)
+            self.refuse(self.problem(of: waiting), of: runbook, reason, why)
             return false
         case .hold: preconditionFailure("whoever is held stays in line, which judgeAlerts sees to")
         }
@@ -304,7 +314,7 @@ extension MonitorMachine {
             return true
         } catch {
             self.answer(waiting, .refused, "\(reason); \(error.text)")
-            self.notifyOfRefusal(runbook, reason, error.text)
+            self.refuse(self.problem(of: waiting), of: runbook, reason, error.text)
             return false
         }
     }

@@ -12,14 +12,25 @@ extension MonitorMachine {
     /// The minimum interval between plans, so that an alert storm does not compute one for every alert.
     private static let planningPause = Milliseconds.seconds(1)
 
-    mutating func notifyOfPlannedRun(_ runbook: WatchedRunbook, _ parameters: [String: Fact], _ reason: String) {
+    mutating func reportPlannedRun(
+        for key: Problem.Key,
+        _ runbook: WatchedRunbook,
+        _ parameters: [String: Fact],
+        _ reason: String
+    ) {
         var text = "'\(runbook.name)' would start, but it has 'autonomy: observe'. "
         text += "\(self.troubles(of: runbook))Trigger: \(reason)."
         if self.plannedAt[runbook.name].map({ $0 + Self.planningPause <= self.now }) ?? true {
             self.plannedAt[runbook.name] = self.now
             text += " \(self.plan(runbook, parameters))"
         }
-        self.notify(runbook.plan.severity, runbook.name, text, .decision)
+        self.problems.obstruct(key, .observed, "the runbook has 'autonomy: observe'")
+        self.problems.report(key, runbook.plan.severity, text)
+        if self.problems.open[key]?.isObservable == false {
+            // No run will ever close it.
+            self.problems.open[key]?.signal?.lifetime = Self.alertLifetime
+            self.problems.wake(at: self.now + Self.alertLifetime)
+        }
     }
 
     private func plan(_ runbook: WatchedRunbook, _ parameters: [String: Fact]) -> String {

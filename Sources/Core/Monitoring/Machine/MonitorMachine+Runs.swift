@@ -18,11 +18,8 @@ extension MonitorMachine {
         let beginning = self.starting.removeValue(forKey: start)
         var triggered = KnownRun(run: run, runbook: start.runbook, began: self.now)
         triggered.subject = start.subject
-        triggered.alert = beginning?.alert?.subject
-        triggered.alertBegan = beginning?.alert?.began ?? ""
-        triggered.duplicateAlerts = beginning?.duplicateAlerts ?? [:]
-        triggered.resolvedAlert = beginning?.resolvedAlert
-        triggered.isForCondition = beginning.map { $0.alert == nil } ?? false
+        triggered.isForCondition = beginning?.condition != nil
+        triggered.isScheduled = beginning?.problems.first?.source == .schedule
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false
         triggered.parameters = triggered.isAsked ? beginning?.parameters ?? [:] : [:]
@@ -32,6 +29,16 @@ extension MonitorMachine {
             self.runbooks[index].started(run, for: condition, about: start.subject, at: self.now)
         }
         self.remember(triggered)
+        for key in beginning?.problems ?? [] {
+            self.problems.attach(run, to: key, attempt: beginning?.attempt)
+        }
+        self.problems.release(beginning?.problems ?? [])
+        self.problems.resolvedRuns[run] = self.problems.resolution(for: run)
+    }
+
+    /// Records that a run has changed a node, which accounts for the node's failure until the run ends.
+    package mutating func noteChange(of node: NodeName, by run: RunID) {
+        self.update(run) { $0.changedNodes.insert(node) }
     }
 
     /// Returns the active runs of a runbook, both manual and triggered.
@@ -51,7 +58,8 @@ extension MonitorMachine {
         of runbook: String,
         by person: PersonName,
         isAnyway: Bool,
-        locking locks: [String]
+        locking locks: [String],
+        with parameters: [String: Fact]
     ) {
         if !isAnyway, let refusal = self.guardRails.refusal(ofManualRun: runbook) {
             self.effects.append(.decline(run, refusal))
@@ -60,7 +68,9 @@ extension MonitorMachine {
         var known = KnownRun(run: run, runbook: runbook, began: self.now)
         known.person = person
         known.locks = locks
+        known.parameters = parameters
         self.remember(known)
+        self.problems.track(run, of: runbook, incident: run.text, attempt: Problem.attempt(runbook, parameters))
         if self.watchedRunbooks.contains(runbook) {
             let reason = "\(person) requested run \(run)"
             self.decide(Decision(runbook: runbook, kind: .started, at: self.now, reason: reason))
@@ -75,8 +85,8 @@ extension MonitorMachine {
         guard let known = self.runs.last(where: { $0.run == run }) else {
             return nil
         }
-        if let alert = known.obsoleteAlert {
-            return "\(alert) has resolved"
+        if let observation = self.problems.resolution(for: run) {
+            return observation
         }
         guard let runbook = self.runbooks.first(where: { $0.name == known.runbook }) else {
             return known.person == nil
@@ -110,7 +120,7 @@ extension MonitorMachine {
     func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
         firing.run
             ?? self.runs.first { run in
-                guard run.runbook == runbook, run.isForCondition, !run.wasNotified, run.subject == firing.subject else {
+                guard run.runbook == runbook, run.isForCondition, !run.isCauseOver, run.subject == firing.subject else {
                     return false
                 }
                 return run.isResumed
@@ -120,9 +130,13 @@ extension MonitorMachine {
     }
 
     mutating func startFailed(_ start: Start, _ reason: String) {
-        self.starting[start] = nil
+        let keys = self.starting.removeValue(forKey: start)?.problems ?? []
         let runbook = start.runbook
-        self.notify(.critical, runbook, "'\(runbook)' was triggered but could not start: \(reason)")
+        for key in keys {
+            self.problems.obstruct(key, .refused, "the run could not start: \(reason)")
+            self.problems.report(key, .critical, "'\(runbook)' was triggered but could not start: \(reason)")
+        }
+        self.problems.release(keys)
         self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: reason))
     }
 
@@ -131,7 +145,7 @@ extension MonitorMachine {
     mutating func notifyOfDoubt(_ run: RunID, _ message: String) {
         if let known = self.runs.last(where: { $0.run == run }), !known.isDoubtNotified {
             self.update(run) { $0.isDoubtNotified = true }
-            self.notify(.critical, known.runbook, message)
+            self.notify(.critical, of: known, message)
         }
     }
 
@@ -142,6 +156,9 @@ extension MonitorMachine {
             triggered.outcome = outcome
         }
         self.offerSlot()
+        if let known = self.runs.last(where: { $0.run == run }), let reason = known.remarks.interruption {
+            self.notify(.critical, of: known, "Run \(run) was interrupted and needs an operator: \(reason)")
+        }
         guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
         else {
             return
@@ -150,9 +167,8 @@ extension MonitorMachine {
             let runbook = self.runbooks.first(where: { $0.name == known.runbook }),
             case .hold(let why, _, _)? = self.guardRails.circuitBreakerHold(runbook, at: now)
         {
-            self.notify(.critical, known.runbook, "Automatic starts of '\(known.runbook)' are suspended: \(why).")
+            self.notify(.critical, of: known, "Automatic starts of '\(known.runbook)' are suspended: \(why).")
         }
-        self.planToSeeWhetherItHelped(run)
     }
 
     /// Offers a free slot to the first approved run that was turned away by the concurrency limit.
@@ -167,60 +183,10 @@ extension MonitorMachine {
         let run = self.runs[index]
         self.notify(
             .warning,
-            run.runbook,
+            of: run,
             "A run slot is now free, and is reserved for \(Self.placeOffer). Approve run \(run.run) again."
         )
     }
 
     private static let placeOffer = Milliseconds.minutes(2)
-
-    mutating func planToSeeWhetherItHelped(_ run: RunID) {
-        guard let known = self.runs.last(where: { $0.run == run }), let outcome = known.outcome, outcome != .cancelled
-        else {
-            return
-        }
-        // Allow enough probes for the hysteresis to change each node's health.
-        let healthChecks = max(self.settings.downAfter, self.settings.upAfter) + 1
-        let subject = known.isForCondition ? known.subject : nil
-        self.afterwards[Start(runbook: known.runbook, subject: subject)] = Afterwards(
-            run: run,
-            outcome: outcome,
-            ended: known.last,
-            at: self.now + self.settings.every * healthChecks + self.settings.timeout
-        )
-    }
-
-    mutating func seeWhetherItHelped() {
-        guard !self.afterwards.isEmpty else {
-            return
-        }
-        for (start, after) in self.afterwards.sorted(by: { $0.value.run.text < $1.value.run.text })
-        where after.at <= self.now {
-            self.afterwards[start] = nil
-            let name = start.runbook
-            // A failure that began after the run is not attributed to it.
-            guard let runbook = self.runbooks.first(where: { $0.name == name }),
-                let holding = runbook.holding.first(where: { $0.subject == start.subject }),
-                holding.since <= after.ended || holding.run == after.run
-            else {
-                continue
-            }
-            let span = self.now.elapsed(since: holding.since).rounded
-            let text = "ended as \(after.outcome.rawValue), but its trigger has been true for \(span)"
-            self.notify(
-                .critical,
-                name,
-                "Run \(after.run) of '\(name)' \(text). \(self.troubles(of: runbook))The runbook will not start "
-                    + "again until the trigger has cleared."
-            )
-            // The log already has this message. Record the decision, so that a status query shows more than the start.
-            let decision = runbook.decision(
-                .refused,
-                at: self.now,
-                "run \(after.run) \(text); the runbook will not start again until the trigger has cleared"
-            )
-            self.decisions[name] = decision
-            self.history.add(decision)
-        }
-    }
 }

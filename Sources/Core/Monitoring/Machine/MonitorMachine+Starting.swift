@@ -12,9 +12,15 @@ extension MonitorMachine {
             return
         }
         let runbook = self.runbooks[index]
-        let next = self.guardRails.nextFiring(of: runbook, at: self.now) { self.runAlreadyHealing(runbook.name, $0) }
+        var deferred: [GuardRails.Deferral] = []
+        let next = self.guardRails.nextFiring(of: runbook, at: self.now, deferred: &deferred) {
+            self.runAlreadyHealing(runbook.name, $0)
+        }
         guard let (firing, verdict, isFree) = next else {
             return
+        }
+        for (waiting, why, until) in deferred {
+            self.observeWait(of: waiting, of: runbook, because: why, until: until)
         }
         let held = self.now.elapsed(since: firing.since).rounded
         let reason = "'\(firing.trigger.condition.text)' has been true for \(held)\(firing.parameterText)"
@@ -27,10 +33,44 @@ extension MonitorMachine {
         if let run = self.runAlreadyHealing(runbook.name, firing) {
             self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was already started for it"))
             self.runbooks[index].started(run, for: firing.name, about: firing.subject, at: self.now)
-            self.planToSeeWhetherItHelped(run)
+            let key = self.problem(of: firing, of: runbook)
+            if let known = self.runs.last(where: { $0.run == run }), let end = known.ended {
+                self.problems.remember(run, known.outcome ?? .failed, at: end, hasActed: known.hasActed, in: key)
+            } else {
+                self.problems.attach(run, to: key, attempt: nil)
+            }
         } else {
             self.follow(verdict, on: firing, of: runbook, reason)
         }
+    }
+
+    private mutating func observeWait(
+        of firing: WatchedRunbook.Firing,
+        of runbook: WatchedRunbook,
+        because why: String,
+        until end: Instant?
+    ) {
+        let key = self.problem(of: firing, of: runbook)
+        let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(firing), at: self.now)
+        guard self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil),
+            let problem = self.problems.open[key]
+        else {
+            return
+        }
+        let summary = self.summary(of: firing, of: runbook) ?? problem.summary
+        let message = "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(summary)"
+        self.problems.report(key, runbook.plan.severity, message)
+        self.problems.named[problem.incident] = runbook.scope.filter { self.health(of: $0) == .down }
+    }
+
+    /// Records that a problem gets no run, and notifies operators.
+    mutating func refuse(_ key: Problem.Key, of runbook: WatchedRunbook, _ reason: String, _ why: String) {
+        self.problems.obstruct(key, .refused, why)
+        self.problems.report(
+            key,
+            .critical,
+            "'\(runbook.name)' was not started: \(why). \(self.troubles(of: runbook))Trigger: \(reason)"
+        )
     }
 
     private mutating func follow(
@@ -52,17 +92,12 @@ extension MonitorMachine {
                     "\(reason); 'autonomy: observe' only notifies, so no run was started"
                 )
             )
-            self.notifyOfPlannedRun(runbook, parameters, summary)
+            self.reportPlannedRun(for: self.problem(of: firing, of: runbook), runbook, parameters, summary)
         case .refuse(let why):
             self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"))
-            self.notifyOfRefusal(runbook, summary, why)
+            self.refuse(self.problem(of: firing, of: runbook), of: runbook, summary, why)
         case .hold(let why, let until, _):
             self.holdUntil[runbook.name] = until
-            self.notifyOfWait(
-                runbook,
-                "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(summary)",
-                until: until
-            )
             self.decide(runbook.decision(.held, at: self.now, "\(reason); \(why)"))
         }
     }
@@ -85,6 +120,12 @@ extension MonitorMachine {
             case .condition(let firing): (firing.subject, nil, firing.name)
             case .alert(let waiting): (waiting.concern, waiting, nil)
             }
+        let key =
+            switch asker {
+            case .condition(let firing): self.problem(of: firing, of: runbook)
+            case .alert(let waiting):
+                self.problem(of: waiting, startsRun: why == nil || !self.settings.entryApprovers.isEmpty)
+            }
         var plan = runbook.plan
         if let why {
             var summary = reason
@@ -96,7 +137,7 @@ extension MonitorMachine {
                     "the start needs approval (\(why)), but no approver is configured; add 'watch: { ask: { "
                     + "from: [role:on_call] } }'"
                 self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(obstacle)"))
-                self.notifyOfRefusal(runbook, summary, obstacle)
+                self.refuse(key, of: runbook, summary, obstacle)
                 return false
             }
             // The number of nodes that will be down at approval time is not known yet.
@@ -108,8 +149,11 @@ extension MonitorMachine {
                     + "because \(why)."
             )
         }
+        self.problems.starting.insert(key)
+        self.problems.clearObstacle(of: key)
         self.starting[Start(runbook: runbook.name, subject: subject)] = Beginning(
-            alert: waiting?.accepted.alert,
+            problems: [key],
+            attempt: Problem.attempt(runbook.name, parameters),
             condition: condition,
             parameters: parameters,
             locks: runbook.plan.locks.map(\.name),
@@ -124,7 +168,8 @@ extension MonitorMachine {
                     parameters: parameters,
                     reason: reason,
                     alert: waiting?.accepted,
-                    subject: subject
+                    subject: subject,
+                    incident: self.problems.open[key]?.incident
                 )
             )
         )
@@ -151,8 +196,12 @@ extension MonitorMachine {
     ///
     /// Empty if all are serving.
     func troubles(of runbook: WatchedRunbook) -> String {
+        self.troubles(among: runbook.scope)
+    }
+
+    func troubles(among group: some Sequence<NodeName>) -> String {
         func sentence(_ words: String, _ health: HealthModel.Health) -> String {
-            let nodes = runbook.scope.filter { self.health(of: $0) == health }.sorted()
+            let nodes = group.filter { self.health(of: $0) == health }.sorted()
             return nodes.isEmpty ? "" : "\(words): \(nodes.abbreviatedList). "
         }
         return sentence("Not serving", .down) + sentence("Unreachable", .unknown)

@@ -26,6 +26,10 @@ extension MonitorMachine {
         self.flaps.flapping
     }
 
+    var maintenance: Maintenance {
+        Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset)
+    }
+
     var guardRails: GuardRails {
         GuardRails(
             settings: self.settings,
@@ -36,7 +40,7 @@ extension MonitorMachine {
                 GuardRails.Coming(runbook: start.runbook, locks: beginning.isAsked ? [] : beginning.locks)
             },
             health: self.health,
-            maintenance: Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset),
+            maintenance: self.maintenance,
             watched: self.schedule.nodes.count,
             inventory: self.inventory,
             lockConflicts: self.lockConflicts

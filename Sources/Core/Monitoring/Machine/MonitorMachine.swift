@@ -41,16 +41,19 @@ package struct MonitorMachine: Hashable, Sendable {
     /// The kinds of the decisions by runbook index, for fast access after each probe result.
     private(set) var decided: [Decision.Kind?]
     package var history = DecisionHistory()
-    /// The times at which operators were last notified that a runbook is waiting or that its trigger is unknown.
-    var reminders = ReminderSchedule()
+    var problems = ProblemMachine()
+    /// The earliest time at which the problems of conditions are reviewed again.
+    var triggerReviewAt = Instant(milliseconds: 0)
+    /// The problems of the previous daemon, until the first event.
+    var storedProblems: [Problem]
+    /// The name of its cluster, if the daemon has several.
+    package var label: String?
     /// The time at which each deferred runbook is reevaluated.
     var holdUntil: [String: Instant] = [:]
     /// The time at which each runbook's deferred alerts are reevaluated.
     var alertHoldUntil: [String: Instant] = [:]
     /// The requested starts that have no reply yet.
     var starting: [Start: Beginning] = [:]
-    /// The pending checks of whether an ended run fixed its failure.
-    var afterwards: [Start: Afterwards] = [:]
     var runs: [KnownRun]
     package private(set) var freeze: Freeze?
     private(set) var load: LoadReading?
@@ -67,7 +70,6 @@ package struct MonitorMachine: Hashable, Sendable {
     package var isPassive = false
     /// The reason that a runbook's locks are unavailable, by runbook, which covers the runs of other monitors.
     package var lockConflicts: [String: String] = [:]
-    var rateLimiter = NotificationRateLimiter()
     package private(set) var now = Instant(milliseconds: 0)
     /// The time at which `clockReached` is due, or `nil` before the first event.
     package private(set) var wakeAt: Instant?
@@ -80,28 +82,19 @@ package struct MonitorMachine: Hashable, Sendable {
 
     /// The data of a run that was requested but has not started.
     struct Beginning: Hashable, Sendable {
-        /// The alert that it handles, or `nil` if a condition requested it.
-        let alert: Alert?
+        /// The problems that it works on; there are several if it answers duplicate alerts.
+        var problems: [Problem.Key]
+        let attempt: String
         /// The name of the condition that requested it, if any.
         let condition: String?
         let parameters: [String: Fact]
         let locks: [String]
         let isAsked: Bool
-        /// These two are passed on to the ``KnownRun``.
-        var duplicateAlerts: [String: String] = [:]
-        var resolvedAlert: String?
     }
 
     struct Stray: Hashable, Sendable {
         let accepted: AcceptedAlert
         let until: Instant
-    }
-
-    struct Afterwards: Hashable, Sendable {
-        let run: RunID
-        let outcome: RunOutcome
-        let ended: Instant
-        let at: Instant
     }
 
     /// Creates a machine that continues from a previous daemon's state.
@@ -118,8 +111,10 @@ package struct MonitorMachine: Hashable, Sendable {
         alerts: [AcceptedAlert] = [],
         answered: [AcceptedAlert] = [],
         zones: [String: ZoneRules] = [:],
-        watchedUntil: Instant? = nil
+        watchedUntil: Instant? = nil,
+        problems: [Problem] = []
     ) {
+        self.storedProblems = problems
         self.settings = settings
         self.inventory = inventory
         self.schedule = ProbeScheduler(inventory, settings)
@@ -194,8 +189,20 @@ package struct MonitorMachine: Hashable, Sendable {
         self.history.keep(names)
         self.holdUntil = self.holdUntil.filter { names.contains($0.key) }
         self.alertHoldUntil = [:]
+        self.prepareProblems()
+        self.closeProblemsOfRemovedNodes()
         self.take((self.unmatchedAlerts.map(\.accepted) + self.alerts.takeAll()).sorted { $0.number < $1.number })
+        self.reviewTriggerProblems()
         return self.handle(.clockReached(at: self.now))
+    }
+
+    private mutating func prepareProblems() {
+        let settings = self.settings
+        self.problems.now = self.now
+        self.problems.cluster = self.label ?? self.inventory.clusterName
+        self.problems.delay = settings.reportAfter
+        // Allow enough probes for the hysteresis to change each node's health.
+        self.problems.settleTime = settings.every * (max(settings.downAfter, settings.upAfter) + 1) + settings.timeout
     }
 
     /// Computes the next wake-up once per event, because a computed property would make callers copy the machine.
@@ -220,9 +227,8 @@ package struct MonitorMachine: Hashable, Sendable {
         if !self.alerts.isEmpty {
             soonest.add(self.alerts.nextExpiry)
         }
-        if !self.afterwards.isEmpty {
-            soonest.add(self.afterwards.values.lazy.map(\.at).min())
-        }
+        soonest.add(self.problems.wakeAt)
+        soonest.add(self.problems.unsent.isEmpty ? nil : self.problems.retryAt)
         self.wakeAt = soonest.moment
     }
 
@@ -280,6 +286,8 @@ package struct MonitorMachine: Hashable, Sendable {
 
     package mutating func handle(_ event: MonitorEvent) -> [MonitorEffect] {
         self.now = max(self.now, event.moment)
+        self.problems.now = self.now
+        var isTick = false
         switch event {
         case .began:
             (self.began, self.inheritedAt) = (self.now, self.now)
@@ -287,16 +295,21 @@ package struct MonitorMachine: Hashable, Sendable {
             self.timetable.begin(at: self.now, watchedUntil: self.watchedUntil)
             self.heartbeatAt = self.settings.heartbeat.map { self.now + $0 }
             self.keepTime()
+            self.prepareProblems()
+            self.beginProblems()
             if self.runs.contains(where: \.isResumed) {
                 // Alerts cannot start runs until our connectivity is known.
                 self.schedule.expedite(self.health)
             }
-        case .clockReached: self.clockReached()
+        case .clockReached:
+            isTick = true
+            self.clockReached()
         case .clockWasSet(let offset, _): self.clockWasSet(ahead: offset)
         case .healthChecked(let reports, let monitor, _): self.healthChecked(reports, by: monitor)
         case .alerted(let alerts, _): self.take(alerts, areNew: true)
         case .repeated(let alerts, _):
             self.alerts.refresh(alerts, at: self.now, expiringAfter: self.settings.alertExpiry)
+            self.observeRepeats(of: alerts)
         case .resolved(let alerts, _): self.resolve(alerts)
         case .runBegan(let run, let runbook, let subject, _):
             self.runBegan(run, Start(runbook: runbook, subject: subject))
@@ -309,27 +322,36 @@ package struct MonitorMachine: Hashable, Sendable {
                 known.isAsked = known.isAsked && isWaiting
                 known.isDoubtNotified = known.isDoubtNotified && isWaiting
             }
-            self.withdrawResolvedRuns()
             self.offerSlot()
         case .runInDoubt(let run, let message, _): self.notifyOfDoubt(run, message)
-        case .runEnded(let run, let outcome, let hasActed, let hasLeftDoubt, _):
-            self.update(run) { ($0.hasActed, $0.hasLeftDoubt) = (hasActed, hasLeftDoubt) }
+        case .runEnded(let run, let outcome, let remarks, let hasLeftDoubt, _):
+            self.update(run) { ($0.remarks, $0.hasLeftDoubt, $0.changedNodes) = (remarks, hasLeftDoubt, []) }
             self.runEnded(run, outcome)
-        case .runSettled(let run, _): self.update(run) { $0.isSettled = true }
+            self.problems.runEnded(run, outcome, remarks, hasLeftDoubt: hasLeftDoubt)
+        case .runChanged(let run, let node, _): self.noteChange(of: node, by: run)
+        case .runSettled(let run, _):
+            self.update(run) { $0.isSettled = true }
+            self.problems.runSettled(run)
         case .asked(let run, let runbook, let person, let isAnyway, let locks, let parameters, _):
-            self.asked(for: run, of: runbook, by: person, isAnyway: isAnyway, locking: locks)
-            self.update(run) { $0.parameters = parameters }
+            self.asked(for: run, of: runbook, by: person, isAnyway: isAnyway, locking: locks, with: parameters)
         case .loadRead(let reading): self.load = reading
         case .froze(let freeze, _):
             self.freeze = freeze
             self.effects.append(.note(.frozen(freeze)))
+            self.observeFreeze(liftedBy: nil)
         case .thawed(let person, _):
             self.freeze = nil
             self.effects.append(.note(.thawed(by: person)))
+            self.observeFreeze(liftedBy: person)
+        case .raised(let name, let severity, let message, let channels, _):
+            self.raise(name, severity, message, avoiding: channels)
+        case .cleared(let name, let message, _): self.clear(name, message)
         }
         self.expireAlerts()
         self.judge()
-        self.notifyOfUnknownTriggers()
+        self.reportUnknownTriggers()
+        self.observeUnmatchedAlerts()
+        self.advanceProblems(isTick: isTick)
         if !self.isPassive {
             self.schedule.addDueProbes(to: &self.effects, at: self.now)
         }
@@ -352,12 +374,19 @@ package struct MonitorMachine: Hashable, Sendable {
         }
         self.keepTime()
         if !self.flaps.flapping.isEmpty {
-            for node in self.flaps.settled(at: self.now, self.settings) where !self.isPassive {
+            for node in self.flaps.settled(at: self.now, self.settings) {
+                for index in self.runbooks.indices where self.runbooks[index].scope.contains(node) {
+                    self.runbooks[index].silences.restart(at: self.now)
+                }
+                guard !self.isPassive else {
+                    continue
+                }
                 self.effects.append(.note(.steady(node)))
+                self.observeNode(node)
             }
         }
         self.giveUpStrays()
-        self.seeWhetherItHelped()
+        self.reviewTriggerProblems()
         self.sendHeartbeat()
     }
 
@@ -365,6 +394,9 @@ package struct MonitorMachine: Hashable, Sendable {
     package var timesHandled: Instant {
         self.now + self.clockOffset
     }
+
+    /// The problem of a clock that was set, which ends with the next start.
+    static let clockProblem = "clock"
 
     private mutating func clockWasSet(ahead offset: Milliseconds) {
         let jump = offset.count - self.clockOffset.count
@@ -374,13 +406,11 @@ package struct MonitorMachine: Hashable, Sendable {
         guard !self.isPassive else {
             return
         }
-        self.notify(
-            .warning,
-            nil,
+        let message =
             "The system clock was set \(jump < 0 ? "back" : "forward") by "
-                + "\(Milliseconds(abs(jump)).rounded). Maintenance windows, 'cron' and signatures use the new "
-                + "time. The log and the journal use the old time until the daemon is restarted."
-        )
+            + "\(Milliseconds(abs(jump)).rounded). Maintenance windows, 'cron' and signatures use the new "
+            + "time. The log and the journal use the old time until the daemon is restarted."
+        self.raise(Self.clockProblem, .warning, message)
     }
 
     /// Sends the heartbeat notification if it is due.
@@ -398,12 +428,10 @@ package struct MonitorMachine: Hashable, Sendable {
             separator: ", "
         )
         let began = self.runs.count { $0.person == nil && self.now.elapsed(since: $0.began) <= pause }
-        self.notify(
-            .info,
-            nil,
+        let message =
             "Heartbeat: monitoring \(self.schedule.nodes.count.counted("node")) (\(counts)). Triggered runs "
-                + "since the last heartbeat: \(began). Next heartbeat in \(pause)."
-        )
+            + "since the last heartbeat: \(began). Next heartbeat in \(pause)."
+        self.problems.notify(MonitorNotice(severity: .info, runbook: nil, message: message))
     }
 
     /// The time at which the last round of probes completed.
@@ -439,6 +467,10 @@ package struct MonitorMachine: Hashable, Sendable {
             if let change {
                 self.hasChanged(change, of: node, facts)
             }
+            // The first result after a restart is no change if the node is up.
+            if !self.isPassive, change != nil || health == .up && self.problems.keys[.node]?.isEmpty == false {
+                self.observeNode(node, facts)
+            }
             var seen = NodeObservation(node: node, facts: facts, health: health?.fact)
             if self.flaps.flapping.contains(node), let text = self.flaps.text(node, self.settings) {
                 seen = NodeObservation(node: node, facts: ["problem": .string(text)], health: nil)
@@ -447,11 +479,11 @@ package struct MonitorMachine: Hashable, Sendable {
                 self.runbooks[index].observe(seen, at: self.now)
             }
         }
-        self.logConnectivity()
+        self.observeConnectivity()
         for index in self.runbooks.indices where self.runbooks[index].isBehind {
             self.runbooks[index].clockReached(at: self.now)
         }
-        self.notifyOfResolvedTriggers()
+        self.reviewTriggerProblems()
     }
 
     private mutating func hasChanged(_ change: HealthModel.Health, of node: NodeName, _ facts: [String: Fact]) {
@@ -462,11 +494,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.effects.append(.note(.health(node, change, problem: HealthModel.reason(in: facts))))
         if self.flaps.changed(node, at: self.now, self.settings), let text = self.flaps.text(node, self.settings) {
             self.effects.append(.note(.flapping(node, text)))
-            self.notify(
-                .warning,
-                nil,
-                "\(text). Its health counts as unknown until it is stable, so it triggers no runs."
-            )
+            self.observeFlapping(node, text)
         }
     }
 

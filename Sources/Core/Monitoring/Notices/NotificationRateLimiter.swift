@@ -30,9 +30,15 @@ struct NotificationRateLimiter: Hashable, Sendable {
     /// The time of the last notification on each topic.
     private var topics: [String: Instant] = [:]
 
+    /// Counts a message with a topic that the caller has stopped retrying.
+    mutating func countDropped() {
+        self.swallowed += 1
+    }
+
     /// Returns the message to send, or `nil` if it is rate-limited.
     ///
-    /// The first message on a topic is exempt from the quota.
+    /// The first message on a topic is exempt from the quota. The caller retries a message with a topic, so only the
+    /// others count as suppressed.
     mutating func admitNotice(
         _ message: String,
         _ weight: Weight,
@@ -46,10 +52,11 @@ struct NotificationRateLimiter: Hashable, Sendable {
             self.topics[$0].map { moment.elapsed(since: $0) >= MonitorSettings.notificationWindow } ?? true
         }
         guard moments.count < weight.limit || hasChanged == true else {
-            self.swallowed += 1
+            self.swallowed += topic == nil ? 1 : 0
             return nil
         }
         if let topic {
+            self.topics = self.topics.filter { moment.elapsed(since: $0.value) < MonitorSettings.notificationWindow }
             self.topics[topic] = moment
         }
         moments.append(moment)
@@ -57,47 +64,5 @@ struct NotificationRateLimiter: Hashable, Sendable {
         defer { self.swallowed = 0 }
         return self.swallowed == 0
             ? message : "\(message) (Earlier notifications suppressed by the rate limit: \(self.swallowed).)"
-    }
-}
-
-/// Schedules the notifications that a runbook is blocked: one at the start, and reminders if it stays blocked.
-struct ReminderSchedule: Hashable, Sendable {
-    private struct Reminder: Hashable, Sendable {
-        var at: Instant
-        /// Whether the notification was about the current wait and not an earlier one.
-        var isCurrentWait = true
-    }
-
-    private var waiting: [String: Reminder] = [:]
-    private var silence: [String: Instant] = [:]
-
-    /// The interval between reminders.
-    private static let reminder = Milliseconds.minutes(60)
-
-    /// Returns whether to notify that a runbook is waiting.
-    ///
-    /// `isNew` means that the wait has just begun, and `isOpen` that its end is unknown.
-    mutating func waits(_ runbook: String, isNew: Bool, isOpen: Bool, at moment: Instant) -> Bool {
-        guard let last = self.waiting[runbook] else {
-            self.waiting[runbook] = Reminder(at: moment)
-            return true
-        }
-        let isCurrentWait = last.isCurrentWait && !isNew
-        self.waiting[runbook]?.isCurrentWait = isCurrentWait
-        let pause = isCurrentWait ? Self.reminder : MonitorSettings.notificationWindow
-        guard isNew || isOpen || !isCurrentWait, moment.elapsed(since: last.at) >= pause else {
-            return false
-        }
-        self.waiting[runbook] = Reminder(at: moment)
-        return true
-    }
-
-    /// Returns whether to notify that a runbook's trigger is unknown.
-    func mayNotifyOfUnknown(_ runbook: String, at moment: Instant) -> Bool {
-        self.silence[runbook].map { moment.elapsed(since: $0) >= MonitorSettings.notificationWindow } ?? true
-    }
-
-    mutating func notifiedOfUnknown(_ runbook: String, at moment: Instant) {
-        self.silence[runbook] = moment
     }
 }

@@ -31,6 +31,10 @@ struct UnknownConditions: Hashable, Sendable {
         }
     }
 
+    var isEmpty: Bool {
+        self.open.isEmpty
+    }
+
     /// Recomputes ``dueAt`` after a batch of changes.
     mutating func update() {
         self.dueAt = self.open.values.lazy.filter { !$0.isNotified }.map { $0.since + $0.timeLimit }.min()
@@ -40,6 +44,12 @@ struct UnknownConditions: Hashable, Sendable {
     var first: (condition: Int, since: Instant)? {
         self.open.filter { !$0.value.isNotified }.min { ($0.value.since, $0.key) < ($1.value.since, $1.key) }
             .map { ($0.key, $0.value.since) }
+    }
+
+    /// Starts the time limits again, because the reason that conditions were unknown has just ended.
+    mutating func restart(at moment: Instant) {
+        self.open = self.open.mapValues { $0.isNotified ? $0 : Silence(since: moment, timeLimit: $0.timeLimit) }
+        self.update()
     }
 
     mutating func notify() {

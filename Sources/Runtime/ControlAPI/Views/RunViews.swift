@@ -125,6 +125,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var problem: String?
     /// Whether an escalation policy has pages left to send, which an acknowledgement cancels.
     package var isPaging = false
+    /// The observation that its trigger has resolved, if there has been one.
+    package var causeEnded: String?
 
     package init(
         summary: RunEntry,
@@ -168,6 +170,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case timeline = "timeline"
         case timelineLength = "timeline_length"
         case problem = "problem"
+        case causeEnded = "cause_ended"
         case isPaging = "is_paging"
     }
 }

@@ -130,6 +130,8 @@ extension DaemonRequest: AuditedRequest {
         case .freeze: "freeze"
         case .unfreeze, .unfreezeCluster: "unfreeze"
         case .why: "why"
+        case .status: "status"
+        case .closeProblem: "close"
         case .debug(.status), .debug(.health), .debug(.metrics): "debug"
         case .debug(.change), .debug(.reset): "debug change"
         }
@@ -137,8 +139,8 @@ extension DaemonRequest: AuditedRequest {
 
     var isRead: Bool {
         switch self {
-        case .why, .debug(.status), .debug(.metrics): true
-        case .freeze, .unfreeze, .unfreezeCluster, .debug(.change), .debug(.reset): false
+        case .why, .status, .debug(.status), .debug(.health), .debug(.metrics): true
+        case .closeProblem, .freeze, .unfreeze, .unfreezeCluster, .debug(.change), .debug(.reset): false
         }
     }
 

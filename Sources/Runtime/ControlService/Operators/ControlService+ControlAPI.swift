@@ -52,6 +52,12 @@ extension ControlService: ControlAPI {
         if case .debug(let request) = request {
             return try await self.debug(request, as: principal)
         }
+        if case .status(let cluster) = request {
+            return .status(try await self.status(of: cluster, as: principal))
+        }
+        if case .closeProblem(let id, let reason) = request {
+            return try await self.close(problem: id, because: reason, as: principal)
+        }
         if case .why(let runbook, let cluster) = request, self.engine.daemon != nil {
             var scope = Permission.Scope.allClusters
             if cluster != nil || !self.configuration.hasSeveralClusters,

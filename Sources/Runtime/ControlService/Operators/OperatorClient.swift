@@ -48,7 +48,7 @@ package struct OperatorClient: Sendable {
             return answer
         }
         switch request {
-        case .why, .debug: return .refused(ControlFailure.noDaemon.text)
+        case .why, .status, .closeProblem, .debug: return .refused(ControlFailure.noDaemon.text)
         default: break
         }
         return try await self.askStore(request) { log in

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+import Monitoring
 package import RunCore
 import RunPlan
 package import RunVocabulary

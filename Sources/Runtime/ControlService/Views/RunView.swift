@@ -26,6 +26,7 @@ struct RunView: Sendable {
     private var lines: [Timeline.Line] = []
     private var steps: [String: String] = [:]
     private var reason: String?
+    private var causeEnded: String?
     /// The actions that have not begun, and the newest ones that have.
     private var actions: [EffectID: Action] = [:]
     private var begun: [EffectID] = []
@@ -60,6 +61,7 @@ struct RunView: Sendable {
             if let old = self.begun.dropLast(Self.commandLimit).last {
                 (self.actions[old], self.reports[old]) = (nil, nil)
             }
+        case .triggerCleared(let what, _): self.causeEnded = what
         case .ended(let id, var report, _):
             report.standardOutput = String(report.standardOutput.suffix(Self.outputLimit))
             report.standardError = String(report.standardError.suffix(Self.outputLimit))
@@ -108,6 +110,7 @@ struct RunView: Sendable {
             problem: self.problem
         )
         detail.reason = self.reason
+        detail.causeEnded = self.causeEnded
         return detail
     }
 

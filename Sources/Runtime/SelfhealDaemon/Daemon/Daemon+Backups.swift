@@ -25,7 +25,7 @@ extension Daemon {
                     await self.report(backup: event)
                 }
                 if schedule.state?.isFailing != true {
-                    await self.clear(DaemonProblem.backup, "No scheduled backup is failing.")
+                    self.clear(DaemonProblem.backup, "No scheduled backup is failing.")
                 }
             } catch  where !Task.isCancelled {
                 self.log(.error, "store", "cannot store the backup schedule: \(EngineError(describing: error))")
@@ -49,10 +49,9 @@ extension Daemon {
                 let text =
                     "The scheduled backup failed: \(reason). It is tried \(BackupSchedule.attempts - 1) more times, "
                     + "every \(BackupSchedule.retryPause). To try it now: selfheal backup create"
-                self.log(.warning, "notice", text)
-                await self.raise(DaemonProblem.backup, .warning, text)
+                self.raise(DaemonProblem.backup, .warning, text)
             }
-        case .recovered: await self.clear(DaemonProblem.backup, "The scheduled backup has succeeded.")
+        case .recovered: self.clear(DaemonProblem.backup, "The scheduled backup has succeeded.")
         }
     }
 }

@@ -21,7 +21,7 @@ extension Daemon {
             let statuses = ExternalSources.statuses
             for name in ["vault", "consul"] where !statuses.contains(where: { $0.name == name }) {
                 known[name] = nil
-                await self.clear(name, "The section '\(name)' was removed from the configuration.")
+                self.clear(name, "The section '\(name)' was removed from the configuration.")
             }
             // A failure that has not been retried yet changes nothing.
             for status in statuses where status.isFailing || status.problems.isEmpty && !status.isStarting {
@@ -47,7 +47,7 @@ extension Daemon {
         }
         let event = status.unusable > 0 ? "source_values_unusable" : "source_failed"
         self.log(.error, event, text, [JSONMember("source", .string(status.name))])
-        await self.raise(
+        self.raise(
             status.name,
             status.unusable > 0 ? .critical : .warning,
             "\(text) To check it: selfheal doctor"
@@ -60,6 +60,6 @@ extension Daemon {
         if wasFailing {
             self.log(.info, "source_recovered", text, [JSONMember("source", .string(name))])
         }
-        await self.clear(name, text)
+        self.clear(name, text)
     }
 }

@@ -105,7 +105,7 @@ extension Daemon {
             opened = .now
             self.health.update { $0.listenerProblem = nil }
             self.log(.warning, "listening", "listening again on \(listener.address), port \(port)")
-            await self.clear(DaemonProblem.listener, "The daemon receives alerts again.")
+            self.clear(DaemonProblem.listener, "The daemon receives alerts again.")
         }
         await listener.server.stop()
     }
@@ -126,8 +126,7 @@ extension Daemon {
                 if !hasNotified {
                     hasNotified = true
                     let text = "The daemon cannot receive alerts: \(error). It keeps retrying."
-                    self.log(.warning, "notice", text)
-                    await self.raise(DaemonProblem.listener, .critical, text)
+                    self.raise(DaemonProblem.listener, .critical, text)
                 }
             }
         }

@@ -34,13 +34,13 @@ extension Daemon {
                 "The daemon \(state). Its probe intervals are now \(factor) times as long, so it detects failures "
                 + "later. Raise the limit, or monitor fewer nodes."
             self.log(.warning, "memory_slowed", text, fields + [JSONMember("factor", .int(Int64(factor)))])
-            await self.raise(DaemonProblem.memory, .warning, text)
+            self.raise(DaemonProblem.memory, .warning, text)
         case .recover(let wasSlowed):
             let text = limit == nil ? "the memory limit was removed" : "the daemon \(state)"
             self.log(.info, "memory_recovered", "\(text); probes run at their configured intervals", fields)
             if wasSlowed {
                 self.slowProbes(by: 1)
-                await self.clear(DaemonProblem.memory, "Probes run at their configured intervals again.")
+                self.clear(DaemonProblem.memory, "Probes run at their configured intervals again.")
             }
         }
     }

@@ -44,7 +44,7 @@ extension Daemon {
                     "Discovery no longer lists these nodes, which were down or unknown: \(lost.abbreviatedList). "
                     + "They are no longer monitored or healed; check that they were meant to be removed."
                 self.log(.warning, "discovery", text)
-                await self.raise(DaemonProblem.droppedNodes, .warning, text)
+                self.raise(DaemonProblem.droppedNodes, .warning, text)
             }
         }
         let voters = discovery.missingVoters()
@@ -53,13 +53,13 @@ extension Daemon {
         }
         known = voters
         guard !voters.isEmpty else {
-            return await self.clear(DaemonProblem.missingVoters, "Discovery lists all voters again.")
+            return self.clear(DaemonProblem.missingVoters, "Discovery lists all voters again.")
         }
         let text =
             "Discovery no longer lists these voters: \(voters.map { NodeName($0) }.abbreviatedList). They stay in the "
             + "inventory and count towards the quorum. If they have left the ensemble, add them to 'retired' under 'discover'."
         self.log(.warning, "discovery", text)
-        await self.raise(DaemonProblem.missingVoters, .warning, text)
+        self.raise(DaemonProblem.missingVoters, .warning, text)
     }
 
     /// Notifies operators once when node discovery starts to fail, and once when it works again.
@@ -70,7 +70,7 @@ extension Daemon {
             if wasFailing {
                 self.log(.info, "discovery", "node discovery works again")
             }
-            return await self.clear(DaemonProblem.discovery, "Node discovery works again.")
+            return self.clear(DaemonProblem.discovery, "Node discovery works again.")
         }
         // The text can change with every attempt, so only the first is reported.
         guard !wasFailing else {
@@ -78,7 +78,7 @@ extension Daemon {
         }
         let text = problems.joined(separator: "\n")
         self.log(.warning, "discovery", text)
-        await self.raise(DaemonProblem.discovery, .warning, text)
+        self.raise(DaemonProblem.discovery, .warning, text)
     }
 
     /// Freezes after a reload that removed many nodes, so that triggers do not act on half a cluster.

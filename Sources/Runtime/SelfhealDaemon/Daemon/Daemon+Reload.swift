@@ -37,9 +37,9 @@ extension Daemon {
 
     private func report(_ problem: String, _ notice: String?, else recovery: String) async {
         if let notice {
-            await self.raise(problem, .critical, notice)
+            self.raise(problem, .critical, notice)
         } else {
-            await self.clear(problem, recovery)
+            self.clear(problem, recovery)
         }
     }
 

@@ -68,7 +68,8 @@ extension Daemon {
         let text = "The daemon is exiting, because it cannot write to the store: \(reason)"
         self.log(.error, "store", text)
         self.pages.mark(.exit)
-        await self.notify(self.pages.notice(.exit, text))
+        self.logQueued(self.pages.notice(.exit, text))
+        await self.engine.announce(self.pages.notice(.exit, text))
         await self.engine.finishDeliveries(within: DirectPages.exitTimeout)
         self.dependencies.giveUp(reason)
         return true

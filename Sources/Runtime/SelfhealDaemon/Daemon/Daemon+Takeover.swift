@@ -36,10 +36,11 @@ extension Daemon {
         }
         do {
             if !Task.isCancelled, try await self.engine.lift(freeze) {
+                // The end of the freeze resolves the incident, so this comes first.
+                await self.engine.announceTakeover("Healing has resumed in the standby site.", severity: .warning)
                 for monitor in self.monitors {
                     monitor.inbox.yield(.event(.thawed(by: freeze.by, at: self.now)))
                 }
-                await self.engine.announceTakeover("Healing has resumed in the standby site.", severity: .warning)
             }
         } catch {
             self.log(.error, "store", "cannot lift the freeze: \(EngineError(describing: error).message)")

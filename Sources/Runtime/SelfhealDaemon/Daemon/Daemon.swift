@@ -116,8 +116,7 @@ package struct Daemon: Sendable {
     /// The link to the other instances, if the store is shared.
     let followers: Followers?
     let health = DaemonHealth()
-    let problems = OpenProblems()
-    let problemReports = ProblemReports()
+    let problemReports: ProblemReports
     let pages: DirectPages
     let listenerTLS = ListenerTLS()
     let slackInbox = SlackInbox()
@@ -143,6 +142,7 @@ package struct Daemon: Sendable {
         let spanning = configuration.hasSeveralClusters ? monitor(.spanning, feeding: nil) : nil
         let scopes = [.main] + configuration.clusters.dropFirst().map { MonitorScope.cluster($0.home) }
         self.monitors = scopes.map { monitor($0, feeding: spanning) } + [spanning].compactMap { $0 }
+        self.problemReports = ProblemReports(to: self.monitors[0])
         self.control = control
         self.engine = engine
         self.dependencies = dependencies
@@ -194,7 +194,6 @@ package struct Daemon: Sendable {
             if let loss {
                 self.logQueued(loss.inventoryLossNotice)
             }
-            work.addTask { await self.applyProblemReports() }
             work.addTask { await self.clearPastProblems() }
             work.addTask { await self.watchStore() }
             work.addTask { await self.watchInstances() }
@@ -278,7 +277,6 @@ package struct Daemon: Sendable {
 extension Daemon: Reporter {
     var logger: Logger { self.dependencies.logger }
     var label: String? { nil }
-    var clusterKey: String? { nil }
 }
 
 extension Daemon: AttachedDaemon {

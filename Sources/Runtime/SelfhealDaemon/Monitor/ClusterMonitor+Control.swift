@@ -20,6 +20,22 @@ extension ClusterMonitor: AttachedMonitor {
         await self.request(orIfStopped: "the daemon is shutting down") { .admit(run, $0) }
     }
 
+    var problems: [ProblemStatus] {
+        self.health.now.problems
+    }
+
+    var waitingAlerts: Int {
+        self.health.now.waitingAlerts
+    }
+
+    func close(problem id: String, by person: PersonName, because reason: String) async -> String? {
+        let refusal = await self.request(orIfStopped: "the daemon is shutting down") {
+            .close(problem: id, by: person, because: reason, $0)
+        }
+        await self.problemWriter.flush()
+        return refusal
+    }
+
     func connectivityProblem() async -> String? {
         await self.health.connectivityProblem()
     }

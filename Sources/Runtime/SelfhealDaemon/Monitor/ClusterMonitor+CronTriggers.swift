@@ -13,6 +13,10 @@ extension ClusterMonitor {
     private static let acceptAttempts = 10
     private static let acceptPause = Milliseconds.seconds(2)
 
+    private var scheduleProblem: String {
+        self.label.map { "schedule-\($0)" } ?? "schedule"
+    }
+
     func accept(_ runRequests: [RunRequest]) async {
         defer { self.health.update { $0.timesArriving -= 1 } }
         for attempt in 1...Self.acceptAttempts {
@@ -22,6 +26,9 @@ extension ClusterMonitor {
                     in: self.scope
                 )
                 self.health.update { $0.arriving -= runRequests.count - taken.count }
+                self.inbox.yield(
+                    .event(.cleared(self.scheduleProblem, message: "Schedules are stored again.", at: self.now))
+                )
                 if !taken.isEmpty {
                     self.inbox.yield(.event(.alerted(taken, at: self.now)))
                 }
@@ -35,7 +42,7 @@ extension ClusterMonitor {
         self.health.update { $0.arriving -= runRequests.count }
         let names = Set(runRequests.map(\.runbook)).sorted().joined(separator: ", ")
         let text = "The schedule of \(names) was due but could not be stored, so no run was started"
-        await self.notify(MonitorNotice(severity: .critical, runbook: nil, message: text))
+        self.inbox.yield(.event(.raised(self.scheduleProblem, .critical, message: text, at: self.now)))
     }
 
     /// The state of the monitor's last checkpoint.

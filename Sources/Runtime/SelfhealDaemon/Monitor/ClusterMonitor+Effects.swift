@@ -33,11 +33,11 @@ extension ClusterMonitor {
             }
             work.addTask { await self.accept(runRequests) }
         case .answer(let alerts, let text): work.addTask { await self.answer { try await $0.answer(alerts, text) } }
-        case .notify(let notice):
-            work.addTask {
-                await self.notify(notice)
-                await self.resolveIfOver(notice)
+        case .record(let update):
+            for notice in update.notices {
+                self.logQueued(notice)
             }
+            self.problemWriter.add(update, of: self)
         case .note(let note):
             self.log(note)
             self.metrics.noted(note)
@@ -46,11 +46,6 @@ extension ClusterMonitor {
                 work.addTask { _ = await self.engine.notifyTriggerCleared(run, what: what) }
             case .withdrawn(let run, let reason): work.addTask { await self.withdraw(run, because: reason) }
             case .expired(let alerts, _, _): work.addTask { await self.answer { try await $0.expire(alerts) } }
-            case .notificationSuppressed(let notice) where notice.severity == .critical:
-                work.addTask { await self.queue(notice, as: .suppressed) }
-            case .notificationSuppressed(let notice): work.addTask { await self.resolveIfOver(notice) }
-            case .thawed(let person) where self.scope == .main:
-                work.addTask { await self.resolve(DaemonProblem.inventoryLoss, "\(person) lifted the freeze.") }
             default: break
             }
         case .decided(let decision):
@@ -91,7 +86,7 @@ extension ClusterMonitor {
         }
     }
 
-    /// Cancels a run whose alert has resolved.
+    /// Cancels a run whose cause is over.
     ///
     /// If that fails, the monitor still refuses every approval of the run.
     private func withdraw(_ run: RunID, because reason: String) async {
@@ -104,13 +99,6 @@ extension ClusterMonitor {
                 "run \(run) was not cancelled: \(EngineError(describing: error))",
                 self.about(run.text)
             )
-        }
-    }
-
-    /// Resolves the connectivity problem after the notice that it is over, which would otherwise reopen it.
-    private func resolveIfOver(_ notice: MonitorNotice) async {
-        if notice.incident == MonitorNotice.connectivity, notice.severity == .info {
-            await self.resolve(MonitorNotice.connectivity, notice.message)
         }
     }
 }

@@ -15,17 +15,21 @@ extension ClusterMonitor {
         let (configuration, scope) = (self.configuration, self.scope)
         let waiting = try await self.engine.waitingAlerts(in: scope)
         let plans = self.current.watched.map(\.plan)
+        let problems = try await self.engine.problems(in: scope)
+        let runs = try await self.engine.knownRuns(of: plans, in: scope)
         var machine = MonitorMachine(
             settings: configuration.watch,
             inventory: configuration.inventory,
             runbooks: self.current.watched,
-            runs: try await self.engine.knownRuns(of: plans, in: scope),
+            runs: await self.engine.replay(runs, for: problems),
             freeze: try await self.engine.freeze(of: self.current.homes),
             alerts: waiting,
             answered: try await self.engine.countedAlerts(for: plans, beside: waiting, in: scope),
             zones: SystemZones.book(for: plans, configuration.watch),
-            watchedUntil: try await self.engine.watchedUntil(in: scope)
+            watchedUntil: try await self.engine.watchedUntil(in: scope),
+            problems: problems
         )
+        machine.label = self.label
         machine.isPassive = scope == .spanning
         machine.lockConflicts = await self.lockConflicts()
         machine.inherit(try await self.engine.conditions(in: scope), at: self.now)

@@ -20,7 +20,7 @@ extension ClusterMonitor {
         let run =
             (try? await self.engine.derivedRunID(for: launch.alert, in: self.scope)) ?? self.dependencies.nextRun()
         let configuration = self.configuration
-        let binding = RunBinding(
+        var draft = RunBinding(
             run: run,
             plan: launch.plan,
             parameters: launch.parameters,
@@ -28,6 +28,8 @@ extension ClusterMonitor {
             requestedBy: Engine.daemonName,
             requesterMayApprove: configuration.requesterMayApprove
         )
+        draft.incident = launch.incident
+        let binding = draft
         let isPersisted = Atomic(false)
         let observer = self.observer(of: run, name)
         do {
@@ -108,6 +110,7 @@ extension ClusterMonitor {
             base: self.dependencies.observer(run),
             metrics: self.metrics,
             changed: self.waits(of: run),
+            acted: { self.inbox.yield(.event(.runChanged(run, $0, at: self.now))) },
             doubted: { self.inbox.yield(.doubted(run)) },
             delivered: { self.record($1, of: run) }
         )
@@ -132,24 +135,18 @@ extension ClusterMonitor {
     }
 
     private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome) async {
-        let hasActed = await self.engine.hasActed(run, ending: outcome)
+        let remarks = await self.engine.remarks(of: run)
         let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
         self.metrics.ended(runbook, outcome, cluster: self.label)
         self.log(.warning, "run_ended", "run \(run) ended as \(outcome.rawValue)", self.about(run.text))
-        self.inbox.yield(.event(.runEnded(run, outcome, hasActed: hasActed, hasLeftDoubt: hasLeftDoubt, at: self.now)))
+        self.inbox.yield(.event(.runEnded(run, outcome, remarks, hasLeftDoubt: hasLeftDoubt, at: self.now)))
     }
 
     private func stopped(_ run: RunID, of runbook: String, _ reason: EngineError) async {
         self.metrics.ended(runbook, nil, cluster: self.label)
         self.log(.error, "run_stopped", "run \(run) was interrupted: \(reason.message)", self.about(run.text))
-        self.inbox.yield(.event(.runEnded(run, nil, at: self.now)))
-        await self.notify(
-            MonitorNotice(
-                severity: .critical,
-                runbook: nil,
-                message: "Run \(run) was interrupted and needs an operator: \(reason.message)",
-                incident: run.text
-            )
-        )
+        var remarks = RunRemarks()
+        remarks.interruption = reason.message
+        self.inbox.yield(.event(.runEnded(run, nil, remarks, at: self.now)))
     }
 }

@@ -26,6 +26,8 @@ struct ClusterMonitor: Reporter {
         ///
         /// The reply is the reason that it cannot start, if any.
         case admit(RunID, CheckedContinuation<String?, Never>)
+        /// An operator closes a problem; the reply is the reason for a refusal, if any.
+        case close(problem: String, by: PersonName, because: String, CheckedContinuation<String?, Never>)
         /// One of the run's commands is in doubt.
         case doubted(RunID)
         /// A trigger has started this run.
@@ -40,6 +42,8 @@ struct ClusterMonitor: Reporter {
 
     /// The inbox size, which is far above what the probe and run limits allow in flight.
     private static let inboxLimit = 100_000
+    /// The minimum time between two listings of unchanged problems.
+    private static let listingPause = Milliseconds(400)
 
     let scope: MonitorScope
     /// The cluster in its log entries, notifications and metrics; `nil` if there is only one.
@@ -60,6 +64,7 @@ struct ClusterMonitor: Reporter {
     let slowdown = ProbeSlowdown()
     let batcher = ProbeResultBatcher()
     let answers = SharedAnswers()
+    let problemWriter = ProblemWriter()
     /// The manual runs that have not started yet.
     let manualRuns = ManualRunQueue()
 
@@ -127,40 +132,54 @@ struct ClusterMonitor: Reporter {
             }
             work.addTask { await self.health.timeOutFirstProbes() }
             work.addTask { await self.readLoad() }
+            work.addTask { await self.problemWriter.run(for: self) }
             var alarm = Alarm(inbox: self.inbox, clock: self.engine.clock)
             var probeSources = self.probeSources
-            self.inbox.yield(.event(.began(at: self.now)))
+            var listedAt = self.now
+            func perform(_ effects: [MonitorEffect], _ work: inout DiscardingTaskGroup, isTick: Bool = false) {
+                let hasUpdate = effects.contains { if case .record = $0 { true } else { false } }
+                if hasUpdate || isTick && listedAt + Self.listingPause <= self.now {
+                    listedAt = self.now
+                    let problems = machine.openProblems
+                    self.health.update { $0.problems = problems }
+                }
+                for effect in effects {
+                    self.perform(effect, probeSources, &work)
+                }
+                alarm.set(machine.wakeAt)
+            }
+            func handle(_ event: MonitorEvent, _ work: inout DiscardingTaskGroup) {
+                let isTick = if case .clockReached = event { true } else { false }
+                if isTick {
+                    alarm.didFire()
+                }
+                let start = self.engine.debugControls.begin()
+                let effects = machine.handle(event)
+                if let start {
+                    self.noteHandled(event, since: start)
+                }
+                perform(effects, &work, isTick: isTick)
+                if case .alerted(let alerts, _) = event {
+                    self.releaseFlush(of: alerts, unlessAnsweredBy: effects)
+                }
+                self.publishState(after: event, of: machine)
+            }
+            // This restores the problems, so it comes before the inputs that are already waiting.
+            handle(.began(at: self.now), &work)
             for await input in self.inputs {
                 switch input {
                 case .manualRun(let run):
                     self.manualRuns.add(run)
-                    for effect in machine.handle(run.event(at: self.now)) {
-                        self.perform(effect, probeSources, &work)
-                    }
-                case .event(let event):
-                    if case .clockReached = event {
-                        alarm.didFire()
-                    }
-                    let start = self.engine.debugControls.begin()
-                    let effects = machine.handle(event)
-                    if let start {
-                        self.noteHandled(event, since: start)
-                    }
-                    for effect in effects {
-                        self.perform(effect, probeSources, &work)
-                    }
-                    if case .alerted(let alerts, _) = event {
-                        self.releaseFlush(of: alerts, unlessAnsweredBy: effects)
-                    }
-                    alarm.set(machine.wakeAt)
-                    self.publishState(after: event, of: machine)
+                    handle(run.event(at: self.now), &work)
+                case .event(let event): handle(event, &work)
                 case .reload:
                     let effects = await self.reconfigure(&machine)
                     probeSources = self.probeSources
-                    for effect in effects {
-                        self.perform(effect, probeSources, &work)
-                    }
-                    alarm.set(machine.wakeAt)
+                    perform(effects, &work)
+                case .close(let problem, let person, let reason, let asker):
+                    let result = machine.close(problem: problem, by: person, because: reason, at: self.now)
+                    perform(result.effects, &work)
+                    asker.resume(returning: result.refusal)
                 case .lockConflicts(let conflicts): machine.lockConflicts = conflicts
                 case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
                 case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }

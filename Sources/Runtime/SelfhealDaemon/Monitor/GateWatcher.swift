@@ -21,22 +21,23 @@ final class GateWatcher: RunObserver, RunNoticeSource {
         var doubts: Set<Lane> = []
         /// The mutating actions in progress.
         var acts: [EffectID: Action] = [:]
-        /// Whether a `notify` step has delivered a notice since the last step that did any work.
-        var hasNotified = false
+        /// The nodes that the run has changed.
+        var changed: Set<NodeName> = []
+        var failures: FailureWatch
         var failureNotice: MonitorNotice?
     }
 
-    private let run: RunID
-    private let runbook: String
     /// Returns a message with the cluster's name in front, if there are several.
     private let labelled: @Sendable (String) -> String
     private let base: any RunObserver
     private let metrics: DaemonMetrics
     private let changed: @Sendable (Bool) -> Void
+    /// Called before the first command that changes a node.
+    private let acted: @Sendable (NodeName) -> Void
     /// Called when a command is in doubt, even if the run has a route for that.
     private let doubted: @Sendable () -> Void
     private let delivered: @Sendable (NoticeID, [Delivery]) -> Void
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
     init(
         run: RunID,
@@ -45,11 +46,12 @@ final class GateWatcher: RunObserver, RunNoticeSource {
         base: any RunObserver,
         metrics: DaemonMetrics,
         changed: @escaping @Sendable (Bool) -> Void,
+        acted: @escaping @Sendable (NodeName) -> Void,
         doubted: @escaping @Sendable () -> Void,
         delivered: @escaping @Sendable (NoticeID, [Delivery]) -> Void
     ) {
-        self.run = run
-        self.runbook = runbook
+        self.state = Mutex(State(failures: FailureWatch(run: run, runbook: runbook)))
+        self.acted = acted
         self.labelled = labelled
         self.delivered = delivered
         self.doubted = doubted
@@ -63,45 +65,15 @@ final class GateWatcher: RunObserver, RunNoticeSource {
         self.state.withLock { $0.failureNotice }
     }
 
-    /// Returns the notice of a run that is refused, or that fails or escalates other than after a delivered `notify`.
     func notice(after event: RunEvent, causing effects: [RunEffect]) -> MonitorNotice? {
-        var notice = self.state.withLock { state -> MonitorNotice? in
-            guard let message = self.failure(after: event, causing: effects, hasNotified: &state.hasNotified) else {
-                return nil
-            }
-            state.failureNotice = MonitorNotice(
-                severity: .critical,
-                runbook: self.runbook,
-                message: "Run \(self.run) of '\(self.runbook)' \(message)",
-                incident: self.run.text
-            )
-            return state.failureNotice
+        let notice = self.state.withLock { state in
+            let notice = state.failures.notice(after: event, causing: effects)
+            state.failureNotice = notice ?? state.failureNotice
+            return notice
         }
-        if let message = notice?.message {
-            notice?.message = self.labelled(message)
+        return notice.map {
+            MonitorNotice(severity: $0.severity, runbook: $0.runbook, message: self.labelled($0.message))
         }
-        return notice
-    }
-
-    private func failure(after event: RunEvent, causing effects: [RunEffect], hasNotified: inout Bool) -> String? {
-        if case .refused(let reason, _) = event {
-            return "did not start, and no action was taken: \(reason)"
-        }
-        if case .notified(let notice, let deliveries, _) = event, !notice.isApprovalRequest {
-            hasNotified = deliveries.contains { $0.failure == nil }
-        }
-        for effect in effects {
-            switch effect {
-            case .note(.entered(_, let verb, _)) where verb != "finish": hasNotified = false
-            case .note(.left(_, let outcome, _)) where outcome == .timedOut: hasNotified = false
-            case .note(.cleanupStopped): hasNotified = true
-            case .finish(let outcome, let reason) where !hasNotified && [.failed, .escalated].contains(outcome):
-                let why = reason.isEmpty ? "" : ": \(reason)"
-                return "\(outcome.rawValue)\(why). For details: selfheal show \(self.run)"
-            default: break
-            }
-        }
-        return nil
     }
 
     func happened(_ event: RunEvent, in run: RunID) {
@@ -132,6 +104,9 @@ final class GateWatcher: RunObserver, RunNoticeSource {
             }
         case .act(let act) where act.effectClass.isMutating:
             self.state.withLock { $0.acts[act.effect] = act }
+            if let node = act.target, self.state.withLock({ $0.changed.insert(node).inserted }) {
+                self.acted(node)
+            }
             self.metrics.attempted(act.effectClass, on: act.target)
         default: break
         }

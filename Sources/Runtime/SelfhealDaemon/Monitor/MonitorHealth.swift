@@ -13,6 +13,7 @@ final class MonitorHealth: Sendable {
         var healthChecked = Instant(milliseconds: 0)
         /// The time at which the last round of probes completed.
         var lastRound: Instant?
+        var problems: [ProblemStatus] = []
         var waitingAlerts = 0
         var crowdedRunbooks: [String] = []
         /// The reason that our own connectivity is suspect, or `nil`.

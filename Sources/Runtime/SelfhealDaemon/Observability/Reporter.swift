@@ -3,7 +3,6 @@
 
 import Logging
 import Monitoring
-import Outbox
 import RunCore
 import RunVocabulary
 import SelfhealEngine
@@ -16,8 +15,6 @@ protocol Reporter: Sendable {
     var metrics: DaemonMetrics { get }
     /// The cluster to name in log entries and notifications, if any.
     var label: String? { get }
-    /// The ``Inventory/home`` of the cluster whose channels get its notifications.
-    var clusterKey: String? { get }
 }
 
 extension Reporter {
@@ -43,33 +40,10 @@ extension Reporter {
         self.log(.warning, "notice", notice.message, notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? [])
     }
 
-    func notify(_ notice: MonitorNotice) async {
-        self.log(notice)
-        await self.deliver(notice)
-    }
-
     /// Logs and counts a notice that was queued together with its cause.
     func logQueued(_ notice: MonitorNotice) {
         self.log(notice)
         self.metrics.notified()
-    }
-
-    /// Queues a notice that has already been logged.
-    func deliver(_ notice: MonitorNotice) async {
-        self.metrics.notified()
-        await self.queue(notice, as: .daemon)
-    }
-
-    func queue(_ notice: MonitorNotice, as origin: OutboxRow.Origin) async {
-        var notice = notice
-        notice.message = self.labelled(notice.message)
-        notice.incident = notice.incident.map(self.incident)
-        await self.engine.announce(notice, as: origin, cluster: self.clusterKey)
-    }
-
-    /// Queues the follow-up that a problem of the daemon is over.
-    func resolve(_ problem: String, _ text: String) async {
-        await self.engine.resolve(problem: self.incident(problem), self.labelled(text), cluster: self.clusterKey)
     }
 
     /// Logs and counts the deliveries that had a problem.
@@ -87,10 +61,5 @@ extension Reporter {
                 [JSONMember("channel", .string(delivery.channel))] + (run.map { self.about($0.text) } ?? [])
             )
         }
-    }
-
-    /// Returns the incident of a problem, which each monitor has on its own.
-    func incident(_ problem: String) -> String {
-        problem == MonitorNotice.connectivity ? self.label.map { "\(problem)-\($0)" } ?? problem : problem
     }
 }

@@ -15,12 +15,12 @@ enum ProblemReport: Hashable, Sendable {
     case clear(String, String)
 }
 
-/// Queues the observations of callers that must not wait, in order.
+/// Passes observations to the monitor of the default cluster, which tracks the daemon's own problems.
+///
+/// They are idempotent and cheap, so callers report a state whenever they observe it.
 final class ProblemReports: Sendable {
     /// The time for which a topic is not reported again, and after which a problem that has not recurred is over.
     static let quietTime = Milliseconds.minutes(10)
-    /// Beyond this the oldest are dropped, which happens only while the store hangs.
-    private static let limit = 10_000
 
     private struct Occurrences {
         var last: Instant
@@ -28,14 +28,29 @@ final class ProblemReports: Sendable {
         var topics: [String: Instant] = [:]
     }
 
-    fileprivate let queue = AsyncStream.makeStream(of: ProblemReport.self, bufferingPolicy: .bufferingNewest(limit))
+    private let monitor: ClusterMonitor
     private let occurrences = Mutex<[String: Occurrences]>([:])
+    /// The problems that are known to be closed, so that the monitor is not told again.
+    private let cleared = Mutex<Set<String>>([])
+
+    init(to monitor: ClusterMonitor) {
+        self.monitor = monitor
+    }
 
     func add(_ report: ProblemReport) {
-        if case .clear(let name, _) = report {
-            self.occurrences.withLock { $0[name] = nil }
+        let (inbox, now) = (self.monitor.inbox, self.monitor.now)
+        self.cleared.withLock { cleared in
+            switch report {
+            case .raise(let name, let severity, let message, let channels):
+                cleared.remove(name)
+                inbox.yield(.event(.raised(name, severity, message: message, avoiding: channels, at: now)))
+            case .clear(let name, let message):
+                self.occurrences.withLock { $0[name] = nil }
+                if cleared.insert(name).inserted {
+                    inbox.yield(.event(.cleared(name, message: message, at: now)))
+                }
+            }
         }
-        self.queue.continuation.yield(report)
     }
 
     /// Adds a problem whose message varies, at most once per ``quietTime`` for each topic.
@@ -64,23 +79,20 @@ final class ProblemReports: Sendable {
 }
 
 extension Daemon {
-    func applyProblemReports() async {
-        for await report in self.problemReports.queue.stream {
-            switch report {
-            case .raise(let name, let severity, let message, let channels):
-                if self.engine.configuration.watch.channels.contains(where: { !channels.contains($0) }) {
-                    self.log(.warning, "notice", message)
-                }
-                await self.raise(name, severity, message, avoiding: channels)
-            case .clear(let name, let message): await self.clear(name, message)
-            }
-        }
+    /// Opens a problem and notifies `watch.channels`, again only if the severity or the message changes.
+    func raise(_ name: String, _ severity: Severity, _ message: String) {
+        self.problemReports.add(.raise(name, severity, message))
+    }
+
+    /// Closes a problem and resolves its page, even if an earlier daemon opened it.
+    func clear(_ name: String, _ message: String) {
+        self.problemReports.add(.clear(name, message))
     }
 
     /// Clears the problems that a successful start has ended, and later those that have stopped recurring.
     func clearPastProblems() async {
         for problem in [DaemonProblem.listener, DaemonProblem.memory] {
-            await self.clear(problem, "The daemon has restarted.")
+            self.clear(problem, "The daemon has restarted.")
         }
         self.clearRemovedChannels(among: (try? await self.engine.channelHealth().map(\.name)) ?? [])
         let start = self.now

@@ -104,6 +104,7 @@ struct HTTPRoutes: Sendable {
         )
         var runs = MetricsPage(clusters: [:])
         runs.openRuns((try? await self.engine.openRunCounts()) ?? [:])
+        runs.openProblems(readings.flatMap(\.problems))
         var instances = MetricsPage(clusters: [:])
         instances.leader(true)
         self.daemon.writeDebugMetrics(to: &instances)

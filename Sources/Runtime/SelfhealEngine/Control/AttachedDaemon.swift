@@ -27,6 +27,11 @@ package protocol AttachedMonitor: Sendable {
     func explain(_ runbook: String?) async -> String?
     /// Returns the reason that an approved run must not start, or `nil`.
     func admit(_ run: RunID) async -> String?
+    /// The open problems, as of at most a second ago.
+    var problems: [ProblemStatus] { get }
+    var waitingAlerts: Int { get }
+    /// Closes a problem, or returns the reason that it stays open.
+    func close(problem id: String, by person: PersonName, because reason: String) async -> String?
     /// Returns the reason that our own connectivity is suspect, or `nil`.
     func connectivityProblem() async -> String?
     /// Called once a freeze or its end is durable.

@@ -42,12 +42,3 @@ extension Engine {
         throw CancellationError()
     }
 }
-
-extension RunMachine {
-    /// Whether the run still waits for approval to start.
-    package var awaitsStartApproval: Bool {
-        let plan = self.binding.plan
-        return self.outcome == nil && plan.hasEntryGate
-            && self.runningSteps.map(\.text) == plan[Plan.main].states.prefix(1).map(\.step.text)
-    }
-}

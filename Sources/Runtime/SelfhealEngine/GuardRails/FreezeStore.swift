@@ -112,7 +112,7 @@ package final class FreezeStore: Sendable {
             }
             try await self.keep(nil, under: key, by: person)
             return .unfrozen(previousState: current.text, remaining: [old.all?.text].compactMap { $0 })
-        case .why, .debug: throw ControlFailure.noDaemon
+        case .why, .status, .closeProblem, .debug: throw ControlFailure.noDaemon
         }
     }
 

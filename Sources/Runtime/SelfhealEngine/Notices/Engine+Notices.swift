@@ -3,11 +3,11 @@
 
 package import ControlAPI
 package import Monitoring
-package import Outbox
+import Outbox
 import RunPlan
 package import RunStorage
 package import RunVocabulary
-import SelfhealConfiguration
+package import SelfhealConfiguration
 import SystemIO
 
 /// The keys of the daemon's problems that have a known end.
@@ -27,6 +27,13 @@ extension Engine {
         self.outbox.start(observer: observer)
     }
 
+    /// The current routes of notifications.
+    package var noticeRoutes: NoticeRoutes {
+        var routes = self.configuration.noticeRoutes
+        routes.hasFollowUps = !self.outbox.channels.withFollowUps.isEmpty
+        return routes
+    }
+
     func notices(of binding: RunBinding, source: (any RunNoticeSource)? = nil) -> RunNotices {
         RunNotices(binding: binding, configuration: { self.configuration }, dispatcher: self.outbox, source: source)
     }
@@ -34,28 +41,8 @@ extension Engine {
     /// Queues a notice that concerns no run for `watch.channels`, and returns once it is durable.
     ///
     /// If the store has failed, the notice is sent without being stored.
-    package func announce(
-        _ notice: MonitorNotice,
-        as origin: OutboxRow.Origin = .daemon,
-        cluster: String? = nil,
-        avoiding failed: [String] = []
-    ) async {
-        let rows = self.configuration.rows(of: notice, as: origin, at: self.clock.now, cluster: cluster)
-        await self.outbox.submit(OutboxChanges(added: rows.filter { !failed.contains($0.channel) }))
-    }
-
-    /// Queues the follow-up that a problem is over, for the channels that were notified of it.
-    package func resolve(problem: String, _ text: String, cluster: String? = nil) async {
-        guard !self.outbox.channels.withFollowUps.isEmpty else {
-            return
-        }
-        let notice = MonitorNotice(severity: .info, runbook: nil, message: text, incident: problem)
-        var message = self.configuration.message(of: notice, at: self.clock.now)
-        message.id += "-resolved"
-        message.kind = .resolved
-        var changes = OutboxChanges()
-        changes.add(followUp: message, cluster: cluster)
-        await self.outbox.submit(changes)
+    package func announce(_ notice: MonitorNotice) async {
+        await self.outbox.submit(OutboxChanges(added: self.noticeRoutes.rows(of: notice, at: self.clock.now)))
     }
 
     /// Waits for the first results of the due notifications, and returns the number still queued on each channel.
@@ -69,7 +56,9 @@ extension Engine {
     }
 
     package func pruneOutbox() async throws {
-        let cutoff = Instant(milliseconds: self.clock.now.milliseconds - OutboxLimits.retention.count)
+        let expiry = Instant(milliseconds: self.clock.now.milliseconds - OutboxLimits.retention.count)
+        // The rows of an open problem say which channels must hear of its end.
+        let cutoff = min(expiry, try await self.oldestProblem() ?? expiry)
         try await self.store.pruneOutbox(before: cutoff, keeping: OutboxLimits.retainedRows)
     }
 
@@ -99,35 +88,12 @@ extension OutboxStore {
 }
 
 extension SelfhealConfiguration {
-    func message(of notice: MonitorNotice, at moment: Instant) -> OutboxMessage {
-        let name = "watch-\(ContentDigest(of: Array(notice.message.utf8)).description.suffix(16))"
-        return OutboxMessage(
-            id: "\(name)-\(moment.milliseconds)",
-            incident: notice.incident ?? name,
-            runbook: notice.runbook ?? "watch",
+    package var noticeRoutes: NoticeRoutes {
+        NoticeRoutes(
             title: "Selfheal daemon for \(self.clusters.map(\.clusterName).joined(separator: ", "))",
-            severity: notice.severity,
-            text: notice.message,
-            at: moment
+            channels: self.watch.channels,
+            escalation: self.escalation,
+            publicURL: self.http?.publicURL
         )
-    }
-
-    /// Returns the rows of one of the daemon's notices for `watch.channels`.
-    func rows(
-        of notice: MonitorNotice,
-        as origin: OutboxRow.Origin = .daemon,
-        at moment: Instant,
-        cluster: String? = nil
-    ) -> [OutboxRow] {
-        var (time, notBefore): (Instant, Instant?) = (moment, nil)
-        if origin == .suppressed {
-            // Equal notices within one period get the same id, so that the summary lists them once.
-            time = Instant(milliseconds: moment.milliseconds - moment.milliseconds % OutboxLimits.summaryDelay.count)
-            notBefore = moment + OutboxLimits.summaryDelay
-        }
-        let message = self.message(of: notice, at: time)
-        return self.watch.channels.map {
-            OutboxRow(message, to: $0, origin: origin, cluster: cluster, notBefore: notBefore)
-        }
     }
 }

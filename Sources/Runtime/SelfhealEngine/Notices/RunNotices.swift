@@ -4,10 +4,9 @@
 package import Monitoring
 import Outbox
 package import RunCore
-import RunExecutor
 import RunPlan
-import RunVocabulary
 import SelfhealConfiguration
+import Synchronization
 
 /// An observer of a run that adds notices for `watch.channels` to the run's transactions.
 package protocol RunNoticeSource: Sendable {
@@ -15,125 +14,43 @@ package protocol RunNoticeSource: Sendable {
     func notice(after event: RunEvent, causing effects: [RunEffect]) -> MonitorNotice?
 }
 
-/// Derives the outbox's changes from the effects of one run.
-///
-/// The ids of the rows depend only on the run, so an effect that is repeated after a restart adds no second row.
-struct RunNotices: Sendable {
-    let binding: RunBinding
-    /// Returns the current configuration.
-    let configuration: @Sendable () -> SelfhealConfiguration
+/// Adds the notifications of one run to its transactions, under the current configuration.
+final class RunNotices: Sendable {
     /// `nil` if no engine is running, in which case the next one delivers the rows.
     let dispatcher: OutboxDispatcher?
-    var source: (any RunNoticeSource)?
+    private let configuration: @Sendable () -> SelfhealConfiguration
+    private let source: (any RunNoticeSource)?
+    private let messages: Mutex<RunMessages>
 
-    /// Returns the escalation key of a gate's approval request, which is cancelled when the gate closes.
-    static func key(ofGate step: StepKey, in run: RunID) -> String {
-        "\(run)-\(step)-gate"
+    init(
+        binding: RunBinding,
+        configuration: @escaping @Sendable () -> SelfhealConfiguration,
+        dispatcher: OutboxDispatcher?,
+        source: (any RunNoticeSource)? = nil
+    ) {
+        self.configuration = configuration
+        self.dispatcher = dispatcher
+        self.source = source
+        self.messages = Mutex(RunMessages(of: binding, routes: configuration().noticeRoutes))
     }
 
-    /// Adds the changes that one event and its effects cause.
     func add(_ event: RunEvent, causing effects: [RunEffect], to changes: inout OutboxChanges) {
-        let (run, moment) = (self.binding.run, event.moment)
-        if let notice = self.source?.notice(after: event, causing: effects) {
-            changes.added += self.configuration().rows(of: notice, at: moment, cluster: self.binding.inventory.home)
-        }
-        for effect in effects {
-            defer { self.escalate(effect, at: moment, &changes) }
-            switch effect {
-            case .notify(let notice): self.add(self.message(notice, at: moment), to: notice.channels, &changes)
-            case .openGate(let gate):
-                let key = Self.key(ofGate: gate.step, in: run)
-                self.add(self.request(for: gate, at: moment), to: gate.channels, key: key, &changes)
-            case .closeGate(let step):
-                let key = Self.key(ofGate: step, in: run)
-                changes.cancel(key, at: moment)
-                let text = "Approval closed: \(Self.ending(of: step, in: effects))"
-                self.followUp(.approvalClosed, id: "\(key)-closed", step: step, text, at: moment, &changes)
-            case .finish(let outcome, let reason):
-                let kind: OutboxMessage.Kind = outcome == .succeeded || outcome == .notNeeded ? .runHealed : .runEnded
-                let text = "Run \(run) ended as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
-                self.followUp(kind, id: "\(run)-ended", step: nil, text, at: moment, &changes)
-            case .note(.cleanupStopped(let step, let reason, let own)):
-                let channels = own + self.configuration().watch.channels.filter { !own.contains($0) }
-                let text = "Run \(run) needs an operator: \(reason). For details: selfheal show \(run)"
-                let id = NoticeID("\(run)-\(step)-cleanup")
-                let notice = Notice(id: id, step: step, channels: channels, severity: .critical, message: text)
-                self.add(self.message(notice, at: moment), to: channels, &changes)
-            case .observe, .probe, .act, .inquire, .stop, .note: break
+        let failure = self.source?.notice(after: event, causing: effects)
+        self.messages.withLock { messages in
+            if failure != nil || effects.contains(where: \.mayNotify) {
+                messages.routes = self.configuration().noticeRoutes
+                messages.routes.hasFollowUps = self.dispatcher?.channels.withFollowUps.isEmpty != true
             }
+            messages.add(event, causing: effects, failure: failure, to: &changes)
         }
     }
+}
 
-    /// Returns the message of a notice of this run, with a link to the run's page.
-    func message(_ notice: Notice, at moment: Instant) -> OutboxMessage {
-        var message = OutboxMessage(
-            id: notice.id.text,
-            incident: self.binding.run.text,
-            runbook: self.binding.plan.runbook,
-            title: self.binding.plan.title,
-            severity: notice.severity,
-            text: notice.message,
-            at: moment
-        )
-        message.run = self.binding.run.text
-        message.step = notice.step?.text
-        message.cluster = self.binding.inventory.clusterName
-        message.requestedBy = self.binding.requestedBy.text
-        message.link = self.configuration().http?.publicURL.map { "\($0)/runs/\(self.binding.run)" }
-        return message
-    }
-
-    /// Returns the approval request of a gate, with a link to the approval page.
-    func request(for gate: Gate, at moment: Instant) -> OutboxMessage {
-        var message = self.message(Notice(asking: gate, of: self.binding.run), at: moment)
-        // Step names need no escaping, but the marks of loops and repeats do.
-        let step = gate.step.text.replacing("[", with: "%5B").replacing("]", with: "%5D").replacing("#", with: "%23")
-        message.link = message.link.map { "\($0)/approval?step=\(step)" }
-        message.commands = [
-            "To approve: selfheal approve \(gate.approveArguments(in: self.binding.run))",
-            "To deny: selfheal deny \(gate.voteArguments(in: self.binding.run))",
-        ]
-        message.kind = .approvalRequest
-        message.digest = gate.digest
-        message.hasInputs = !gate.inputs.isEmpty
-        return message
-    }
-
-    /// Adds a row for each channel; after a restart, a row that had failed or expired is tried again.
-    private func add(
-        _ message: OutboxMessage,
-        to channels: [String],
-        key: String? = nil,
-        _ changes: inout OutboxChanges
-    ) {
-        let home = self.binding.inventory.home
-        let rows = channels.map { OutboxRow(message, to: $0, origin: .run, cluster: home, escalation: key) }
-        changes.retried += rows.map(\.id)
-        changes.added += rows
-    }
-
-    private func followUp(
-        _ kind: OutboxMessage.Kind,
-        id: String,
-        step: StepKey?,
-        _ text: String,
-        at moment: Instant,
-        _ changes: inout OutboxChanges
-    ) {
-        guard self.dispatcher?.channels.withFollowUps.isEmpty != true else {
-            return
+extension RunEffect {
+    fileprivate var mayNotify: Bool {
+        switch self {
+        case .notify, .openGate, .closeGate, .finish, .note(.cleanupStopped): true
+        case .observe, .probe, .act, .inquire, .stop, .note: false
         }
-        let notice = Notice(id: NoticeID(id), step: step, channels: [], severity: .info, message: text)
-        var message = self.message(notice, at: moment)
-        message.kind = kind
-        changes.add(followUp: message, cluster: self.binding.inventory.home)
-    }
-
-    /// Returns how a gate ended, such as `granted by ada`.
-    private static func ending(of gate: StepKey, in effects: [RunEffect]) -> String {
-        for case .note(.left(gate, let outcome, let reason)) in effects {
-            return reason ?? outcome.rawValue
-        }
-        return "the request was withdrawn"
     }
 }

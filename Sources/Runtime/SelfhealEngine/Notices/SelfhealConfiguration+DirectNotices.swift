@@ -22,7 +22,7 @@ extension SelfhealConfiguration {
     /// Sends a notice on each channel, and returns a description of each failure.
     package func sendDirectly(_ notice: MonitorNotice, on names: [String], isResolution: Bool) async -> [String] {
         let transfer = CurlTransfer()
-        var message = self.message(of: notice, at: SystemWallClock().now)
+        var message = self.noticeRoutes.message(of: notice, at: SystemWallClock().now)
         message.kind = isResolution ? .resolved : message.kind
         var failures: [String] = []
         do {

@@ -78,7 +78,7 @@ extension Engine {
         var configuration = self.configuration
         configuration.watch.channels = configuration.takeoverChannels
         let notice = MonitorNotice(severity: severity, runbook: nil, message: text, incident: "takeover")
-        await self.outbox.submit(OutboxChanges(added: configuration.rows(of: notice, at: self.clock.now)))
+        await self.outbox.submit(OutboxChanges(added: configuration.noticeRoutes.rows(of: notice, at: self.clock.now)))
     }
 
     /// Lifts a freeze of all clusters unless it has been changed, and returns whether it did.

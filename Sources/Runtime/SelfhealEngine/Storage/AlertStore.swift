@@ -115,13 +115,12 @@ extension Engine {
         return counted
     }
 
-    /// Returns the alert of each alert-triggered run: its subject, its start time, and the run subject that these plans
-    /// derive from it.
+    /// Returns the alert of each alert-triggered run, and the run subject that these plans derive from it.
     func answeredAlerts(
         of plans: [Plan],
         startingRuns runs: Set<String>,
         in scope: MonitorScope
-    ) async throws -> [String: (subject: String, began: String, concern: String?)] {
+    ) async throws -> [String: (alert: Alert?, concern: String?)] {
         let inventory = self.configuration.seen(by: scope).inventory
         let nodes = plans.map { NodeParameters(of: $0, in: inventory) }
         return try await self.store.alertsOfRuns().filter { runs.contains($0.key) }.mapValues { row in
@@ -129,9 +128,9 @@ extension Engine {
                 let index = plans.firstIndex(where: { scope.stored($0.runbook) == row.runbook }),
                 let trigger = plans[index].alerts?.first(where: alert.fits)
             else {
-                return (row.subject, row.began, nil)
+                return (Alert(stored: row), nil)
             }
-            return (row.subject, row.began, alert.concern(for: trigger, of: plans[index], nodes: nodes[index]))
+            return (alert, alert.concern(for: trigger, of: plans[index], nodes: nodes[index]))
         }
     }
 

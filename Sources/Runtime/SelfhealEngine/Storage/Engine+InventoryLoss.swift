@@ -42,7 +42,7 @@ extension Engine {
             try await self.freezes.keep(new, by: Self.daemonName)
             freeze = new
         }
-        let rows = freeze.map { self.configuration.rows(of: $0.inventoryLossNotice, at: self.clock.now) }
+        let rows = freeze.map { self.configuration.noticeRoutes.rows(of: $0.inventoryLossNotice, at: self.clock.now) }
         let changes = OutboxChanges(added: rows ?? [])
         try await self.store.set(key, to: now, outbox: changes)
         self.outbox.didStore(changes)

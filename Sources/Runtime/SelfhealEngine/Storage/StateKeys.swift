@@ -50,6 +50,10 @@ package enum StateKeys {
         StateKey(rebuildableJSON: scope.stored("conditions"))
     }
 
+    static func problems(_ scope: MonitorScope) -> StateKey<[Problem]> {
+        StateKey(rebuildableJSON: scope.stored("problems"))
+    }
+
     /// The names of a cluster's nodes in the configuration that was loaded last.
     static func watchedNodes(_ scope: MonitorScope) -> StateKey<[String]> {
         StateKey(rebuildableJSON: scope.stored("watched_nodes"))

@@ -6,15 +6,14 @@ import Outbox
 import RunCore
 import RunPlan
 import RunVocabulary
-import SelfhealConfiguration
 
 /// Schedules and cancels the pages of escalation policies.
 ///
 /// Their keys are hierarchical: the run, then the gate, then the person. Cancelling a key cancels all below it.
-extension RunNotices {
+extension RunMessages {
     func escalate(_ effect: RunEffect, at moment: Instant, _ changes: inout OutboxChanges) {
         let run = self.binding.run
-        switch self.configuration().escalation.change(for: effect, of: self.binding, at: moment) {
+        switch self.routes.escalation.change(for: effect, of: self.binding, at: moment) {
         case .start(_, []), nil: break
         case .start(let gate, let pages):
             let message = gate.map { self.request(for: $0, at: moment) } ?? self.failure(effect, at: moment)
@@ -23,7 +22,7 @@ extension RunNotices {
         }
     }
 
-    private static func pageKey(_ run: RunID, _ step: StepKey?, _ person: PersonName?) -> String {
+    static func pageKey(_ run: RunID, _ step: StepKey?, _ person: PersonName?) -> String {
         "\(run) \(step?.text ?? "(end)")" + (person.map { " \($0)" } ?? "")
     }
 

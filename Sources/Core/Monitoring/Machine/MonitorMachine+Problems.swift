@@ -1,0 +1,239 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+package import RunVocabulary
+
+/// Connects the problem machine: the daemon's own problems, the checks that are due, and the operators' view.
+extension MonitorMachine {
+    /// The incidents under which the engine pages when it freezes everything.
+    private static let freezeIncidents = ["history-loss", "inventory-loss", "takeover"]
+    /// The minimum time between two searches for due problems.
+    private static let checkPause = Milliseconds.seconds(1)
+
+    /// Continues the problems of a previous daemon, and gives one to each unfinished run that has none.
+    mutating func beginProblems() {
+        self.problems.restore(self.storedProblems)
+        self.storedProblems = []
+        for run in self.runs where run.ended == nil && self.problems.owners[run.run] == nil {
+            let key =
+                run.alert.map { Problem.Key(of: $0, for: run.runbook) }
+                ?? Problem.Key(.trigger, runbook: run.runbook, run.subject ?? "")
+            let incident = run.incident ?? run.run.text
+            let severity = self.runbooks.first { $0.name == run.runbook }?.plan.severity ?? .warning
+            if run.person != nil || self.problems.open[key].map({ $0.incident != incident }) ?? false {
+                self.problems.track(run.run, of: run.runbook, incident: incident, attempt: nil)
+                continue
+            }
+            if let alert = run.alert {
+                self.observe(alert, as: key, severity, since: run.began, incident: incident)
+            } else {
+                self.problems.observe(key, severity, "its condition was true", since: run.began, incident: incident)
+            }
+            self.problems.attach(run.run, to: key, attempt: nil)
+            self.problems.usedIncidents.insert(incident)
+        }
+        for run in self.runs where run.ended == nil {
+            self.problems.resolvedRuns[run.run] = self.problems.resolution(for: run.run)
+        }
+        // These ended, or were settled, before the previous daemon could store that.
+        for run in self.problems.owners.keys.sorted()
+        where !self.runs.contains(where: { $0.run == run && $0.ended == nil }) {
+            let known = self.runs.last { $0.run == run }
+            let remarks = known?.remarks ?? RunRemarks()
+            self.problems.runEnded(run, known?.outcome, remarks, hasLeftDoubt: known?.hasLeftDoubt ?? false)
+        }
+        for run in self.runs where run.ended != nil && !run.hasLeftDoubt {
+            if self.problems.open[ProblemMachine.key(ofRun: run.run, of: run.runbook)] != nil {
+                self.problems.runSettled(run.run)
+            }
+        }
+        self.observeFreeze(liftedBy: nil)
+        self.closeProblemsOfRemovedNodes()
+        self.clear(Self.clockProblem, "The daemon has restarted.")
+    }
+
+    mutating func closeProblemsOfRemovedNodes() {
+        let members = Set(self.schedule.nodes)
+        for key in self.problems.keys(of: .node) where !members.contains(NodeName(key.subject)) {
+            self.problems.resolve(key, "\(key.subject) is no longer monitored")
+        }
+    }
+
+    /// Runs the checks that are due, sends the notices, and returns what must be stored.
+    mutating func advanceProblems(isTick: Bool) {
+        if let due = self.problems.wakeAt, due <= self.now {
+            self.checkProblems()
+        }
+        if !self.problems.resolvedRuns.isEmpty {
+            self.notifyResolvedRuns()
+        }
+        for notice in self.problems.sendUnsentNotices() {
+            self.effects.append(.note(.notificationSuppressed(notice)))
+        }
+        if let update = self.problems.takeUpdate(isTick: isTick) {
+            self.effects += update.suppressed.map { .note(.notificationSuppressed($0)) }
+            self.effects.append(.record(update))
+        }
+    }
+
+    private mutating func checkProblems() {
+        self.checkNodeProblems()
+        for source in [Problem.Source.trigger, .alert, .webhook, .schedule] {
+            for key in self.problems.keys(of: source) {
+                guard let problem = self.problems.open[key] else {
+                    continue
+                }
+                if let due = problem.checkAt, due <= self.now {
+                    self.problems.open[key]?.checkAt = nil
+                    self.checkEffect(on: problem)
+                }
+                if let signal = problem.signal, let lifetime = signal.lifetime, signal.lastSeen + lifetime <= self.now {
+                    self.problems.resolve(key, "\(problem.summary) was not repeated for \(lifetime.rounded)")
+                }
+            }
+        }
+        var soonest = Soonest()
+        for problem in self.problems.open.values where problem.resolution == nil {
+            soonest.add(problem.checkAt)
+            soonest.add(problem.signal.flatMap { signal in signal.lifetime.map { signal.lastSeen + $0 } })
+        }
+        self.problems.wakeAt = soonest.moment.map { max($0, self.now + Self.checkPause) }
+    }
+
+    // MARK: The daemon's own problems
+
+    mutating func raise(_ name: String, _ severity: Severity, _ message: String, avoiding channels: [String] = []) {
+        let key = Problem.Key(.daemon, name)
+        guard self.problems.open[key].map({ $0.summary != message || $0.severity != severity }) ?? true else {
+            return
+        }
+        self.problems.observe(key, severity, message, incident: name)
+        self.problems.obstruct(key, .unhandled, "")
+        self.problems.report(key, severity, message, avoiding: channels)
+    }
+
+    mutating func clear(_ name: String, _ message: String) {
+        self.problems.close(Problem.Key(.daemon, name), message)
+    }
+
+    /// Resolves the engine's pages about a freeze of all clusters when it ends.
+    mutating func observeFreeze(liftedBy person: PersonName?) {
+        for incident in Self.freezeIncidents {
+            let key = Problem.Key(.freeze, incident)
+            guard let freeze = self.freeze, freeze.cluster == nil else {
+                self.problems.close(key, person.map { "\($0) lifted the freeze." } ?? "The freeze was lifted.")
+                continue
+            }
+            self.problems.observe(key, .warning, freeze.text, since: freeze.since, incident: incident)
+            self.problems.usedIncidents.insert(incident)
+            self.problems.storing = .now
+        }
+    }
+
+    mutating func observeConnectivity() {
+        let isSuspect = GuardRails.isConnectivitySuspect(self.health, of: self.schedule.nodes.count)
+        let hasChanged = isSuspect != self.wasConnectivitySuspect
+        self.wasConnectivitySuspect = isSuspect
+        guard !self.isPassive, hasChanged || self.problems.keys[.daemon]?.isEmpty == false else {
+            return
+        }
+        let name = self.label.map { "connectivity-\($0)" } ?? "connectivity"
+        let isOpen = self.problems.open[Problem.Key(.daemon, name)] != nil
+        let (unseen, all) = (self.health.count(.unknown), self.schedule.nodes.count)
+        if hasChanged {
+            self.effects.append(.note(isSuspect ? .blind(unseen: unseen, of: all) : .sighted))
+        }
+        if isSuspect, !isOpen {
+            self.raise(
+                name,
+                .critical,
+                "\(unseen) of \(all) nodes are unreachable. Selfheal's own network connection may be the cause, so "
+                    + "no run starts until more nodes respond."
+            )
+        } else if !isSuspect, isOpen, self.hasProbedAllNodes {
+            let message = "More than half of the nodes are reachable again."
+            self.problems.notify(MonitorNotice(severity: .info, runbook: nil, message: message, incident: name))
+            self.clear(name, message)
+        }
+    }
+
+    // MARK: Operators
+
+    /// The open problems, without the nodes that another problem accounts for.
+    package var openProblems: [ProblemStatus] {
+        guard !self.problems.open.isEmpty else {
+            return []
+        }
+        let coverage = self.coverage
+        let waiting = Set(self.runs.lazy.filter { $0.ended == nil && $0.isWaiting }.map(\.run))
+        return self.problems.open.values.compactMap { problem in
+            self.progress(of: problem, coverage, waiting).map { state, detail in
+                ProblemStatus(
+                    id: self.problems.id(of: problem.key),
+                    key: problem.key,
+                    severity: problem.severity,
+                    since: problem.since,
+                    summary: problem.summary,
+                    nodes: problem.nodes,
+                    state: state,
+                    detail: detail,
+                    run: problem.runs.last ?? problem.endedRuns.last?.run,
+                    isClosable: problem.runs.isEmpty && problem.key.source != .node && problem.key.source != .trigger
+                )
+            }
+        }
+        .sorted { ($0.severity.rank, $0.since, $0.id) < ($1.severity.rank, $1.since, $1.id) }
+    }
+
+    /// Returns what is being done about a problem, or `nil` if it is not listed.
+    private func progress(
+        of problem: Problem,
+        _ coverage: Coverage,
+        _ waiting: Set<RunID>
+    ) -> (ProblemStatus.State, String)? {
+        if problem.key.source == .freeze || problem.key.source == .run && problem.obstacle == nil {
+            return nil
+        }
+        if let run = problem.runs.last {
+            let state = waiting.contains(run) ? "waits for an operator or a lock" : "is in progress"
+            let remark = problem.resolution == nil ? "" : ", although the cause is over"
+            // A schedule that runs on time is not a problem.
+            return problem.key.source == .schedule ? nil : (.running, "run \(run) \(state)\(remark)")
+        }
+        if problem.key.source == .node, problem.obstacle?.kind != .flapping {
+            switch self.cover(of: NodeName(problem.key.subject), coverage) {
+            case .problem: return nil
+            case .run(let run): return (.running, "run \(run) has changed the node and is in progress")
+            case .maintenance(let text): return (.delayed, text)
+            case .pendingTrigger(let runbook, let until):
+                return (.pending, "the trigger of '\(runbook)' fires in \(until.elapsed(since: self.now).rounded)")
+            case nil: break
+            }
+        }
+        if let obstacle = problem.obstacle {
+            return (obstacle.kind == .delayed ? .delayed : .needsOperator, obstacle.text)
+        }
+        if let last = problem.endedRuns.last, problem.checkAt != nil {
+            return (.pending, "run \(last.run) ended as \(last.outcome.rawValue); waiting to see the recovery")
+        }
+        let left = problem.checkAt?.elapsed(since: self.now).rounded
+        return (.pending, left.map { "it is reported in \($0) unless it recovers" } ?? "a run is starting")
+    }
+
+    /// Closes a problem for an operator, or returns the reason that it stays open.
+    package mutating func close(
+        problem id: String,
+        by person: PersonName,
+        because reason: String,
+        at moment: Instant
+    ) -> (refusal: String?, effects: [MonitorEffect]) {
+        guard let key = self.problems.open.keys.first(where: { self.problems.id(of: $0) == id }) else {
+            return ("it is already closed", [])
+        }
+        self.problems.now = max(self.now, moment)
+        let refusal = self.problems.close(key, by: person, because: reason)
+        return (refusal, self.handle(.clockReached(at: moment)))
+    }
+}

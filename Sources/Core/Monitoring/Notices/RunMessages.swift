@@ -1,0 +1,143 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import Outbox
+package import RunCore
+package import RunPlan
+import RunVocabulary
+
+/// Derives the outbox's changes from the effects of one run.
+///
+/// The ids of the rows depend only on the run, so an effect that is repeated after a restart adds no second row.
+package struct RunMessages: Sendable {
+    let binding: RunBinding
+    package var routes: NoticeRoutes
+    private var remarks = RunRemarks()
+
+    package init(of binding: RunBinding, routes: NoticeRoutes) {
+        self.binding = binding
+        self.routes = routes
+    }
+
+    private var incident: String { self.binding.incident ?? self.binding.run.text }
+
+    /// Returns the escalation key of a gate's approval request, which is cancelled when the gate closes.
+    static func key(ofGate step: StepKey, in run: RunID) -> String {
+        "\(run)-\(step)-gate"
+    }
+
+    /// Adds the changes that one event and its effects cause, with the daemon's notice of a failure if there is one.
+    package mutating func add(
+        _ event: RunEvent,
+        causing effects: [RunEffect],
+        failure: MonitorNotice? = nil,
+        to changes: inout OutboxChanges
+    ) {
+        let (run, moment) = (self.binding.run, event.moment)
+        if var failure {
+            (failure.incident, failure.run) = (self.incident, run)
+            changes.added += self.routes.rows(of: failure, at: moment, cluster: self.binding.inventory.home)
+        }
+        for effect in effects {
+            self.remarks.add(effect)
+            defer { self.escalate(effect, at: moment, &changes) }
+            switch effect {
+            case .notify(let notice): self.add(self.message(notice, at: moment), to: notice.channels, &changes)
+            case .openGate(let gate):
+                let key = Self.key(ofGate: gate.step, in: run)
+                self.add(self.request(for: gate, at: moment), to: gate.channels, key: key, &changes)
+            case .closeGate(let step):
+                let key = Self.key(ofGate: step, in: run)
+                changes.cancel(key, at: moment)
+                let text = "Approval closed: \(Self.ending(of: step, in: effects))"
+                self.followUp(.approvalClosed, id: "\(key)-closed", step: step, text, at: moment, &changes)
+            case .finish(let outcome, let reason):
+                // The pages of a triggered run are resolved when its problem closes.
+                let isOver = self.binding.incident == nil && !self.remarks.needsOperator(outcome)
+                let kind: OutboxMessage.Kind = isOver ? .runHealed : .runEnded
+                let text = "Run \(run) ended as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
+                self.followUp(kind, id: "\(run)-ended", step: nil, text, at: moment, &changes)
+            case .note(.cleanupStopped(let step, let reason, let own)):
+                let channels = own + self.routes.channels.filter { !own.contains($0) }
+                let text = "Run \(run) needs an operator: \(reason). For details: selfheal show \(run)"
+                let id = NoticeID("\(run)-\(step)-cleanup")
+                let notice = Notice(id: id, step: step, channels: channels, severity: .critical, message: text)
+                self.add(self.message(notice, at: moment), to: channels, &changes)
+            case .observe, .probe, .act, .inquire, .stop, .note: break
+            }
+        }
+    }
+
+    /// Returns the message of a notice of this run, with a link to the run's page.
+    func message(_ notice: Notice, at moment: Instant) -> OutboxMessage {
+        var message = OutboxMessage(
+            id: notice.id.text,
+            incident: self.incident,
+            runbook: self.binding.plan.runbook,
+            title: self.binding.plan.title,
+            severity: notice.severity,
+            text: notice.message,
+            at: moment
+        )
+        message.run = self.binding.run.text
+        message.step = notice.step?.text
+        message.cluster = self.binding.inventory.clusterName
+        message.requestedBy = self.binding.requestedBy.text
+        message.link = self.routes.publicURL.map { "\($0)/runs/\(self.binding.run)" }
+        return message
+    }
+
+    /// Returns the approval request of a gate, with a link to the approval page.
+    func request(for gate: Gate, at moment: Instant) -> OutboxMessage {
+        var message = self.message(Notice(asking: gate, of: self.binding.run), at: moment)
+        // Step names need no escaping, but the marks of loops and repeats do.
+        let step = gate.step.text.replacing("[", with: "%5B").replacing("]", with: "%5D").replacing("#", with: "%23")
+        message.link = message.link.map { "\($0)/approval?step=\(step)" }
+        message.commands = [
+            "To approve: selfheal approve \(gate.approveArguments(in: self.binding.run))",
+            "To deny: selfheal deny \(gate.voteArguments(in: self.binding.run))",
+        ]
+        message.kind = .approvalRequest
+        message.digest = gate.digest
+        message.hasInputs = !gate.inputs.isEmpty
+        return message
+    }
+
+    /// Adds a row for each channel; after a restart, a row that had failed or expired is tried again.
+    private func add(
+        _ message: OutboxMessage,
+        to channels: [String],
+        key: String? = nil,
+        _ changes: inout OutboxChanges
+    ) {
+        let home = self.binding.inventory.home
+        let rows = channels.map { OutboxRow(message, to: $0, origin: .run, cluster: home, escalation: key) }
+        changes.retried += rows.map(\.id)
+        changes.added += rows
+    }
+
+    private func followUp(
+        _ kind: OutboxMessage.Kind,
+        id: String,
+        step: StepKey?,
+        _ text: String,
+        at moment: Instant,
+        _ changes: inout OutboxChanges
+    ) {
+        guard self.routes.hasFollowUps else {
+            return
+        }
+        let notice = Notice(id: NoticeID(id), step: step, channels: [], severity: .info, message: text)
+        var message = self.message(notice, at: moment)
+        message.kind = kind
+        changes.add(followUp: message, cluster: self.binding.inventory.home)
+    }
+
+    /// Returns how a gate ended, such as `granted by ada`.
+    private static func ending(of gate: StepKey, in effects: [RunEffect]) -> String {
+        for case .note(.left(gate, let outcome, let reason)) in effects {
+            return reason ?? outcome.rawValue
+        }
+        return "the request was withdrawn"
+    }
+}

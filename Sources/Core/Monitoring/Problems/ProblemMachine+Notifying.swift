@@ -1,0 +1,173 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Notifies operators of obstacles, within the rate limit.
+extension ProblemMachine {
+    private static let reminderInterval = Milliseconds.minutes(60)
+    private static let retryPause = Milliseconds.seconds(10)
+    /// The maximum length of a stored text.
+    private static let textLimit = 2_000
+
+    /// Records why no run is working on a problem; a wait keeps its start and its notification when its reason changes.
+    mutating func obstruct(_ key: Problem.Key, _ kind: Problem.Obstacle.Kind, _ text: String) {
+        let earlier = self.open[key]?.obstacle.flatMap { $0.kind.isWait && kind.isWait ? $0 : nil }
+        self.open[key]?.obstacle = Problem.Obstacle(
+            kind: kind,
+            text: String(text.prefix(Self.textLimit)),
+            since: earlier?.since ?? self.now,
+            reportedAt: earlier?.reportedAt
+        )
+    }
+
+    mutating func clearObstacle(of key: Problem.Key) {
+        self.open[key]?.obstacle = nil
+        self.open[key]?.unsent = nil
+        self.unsent.remove(key)
+    }
+
+    /// Records that a start waits, and returns whether that needs a notification now.
+    ///
+    /// A wait for another run is reported only if it outlasts the delay. One without a known end is repeated hourly.
+    mutating func wait(_ key: Problem.Key, because reason: String, isForRun: Bool, hasKnownEnd: Bool) -> Bool {
+        self.obstruct(key, isForRun || hasKnownEnd ? .delayed : .blocked, reason)
+        guard let problem = self.open[key], let obstacle = problem.obstacle, problem.unsent == nil else {
+            return false
+        }
+        if let last = obstacle.reportedAt {
+            return !hasKnownEnd && last + Self.reminderInterval <= self.now
+        }
+        if isForRun, self.now < obstacle.since + self.delay {
+            self.wake(at: obstacle.since + self.delay)
+            return false
+        }
+        guard !problem.nodes.isEmpty, self.named[problem.incident]?.isSuperset(of: problem.nodes) ?? false else {
+            return true
+        }
+        self.open[key]?.obstacle?.reportedAt = self.now
+        return false
+    }
+
+    /// Notifies operators of a problem's obstacle, as soon as the rate limit allows.
+    mutating func report(_ key: Problem.Key, _ severity: Severity, _ message: String, avoiding: [String] = []) {
+        guard self.open[key] != nil else {
+            return
+        }
+        let message = String(message.prefix(Self.textLimit))
+        self.open[key]?.obstacle?.reportedAt = self.now
+        self.open[key]?.unsent = Problem.UnsentNotice(severity: severity, message: message, avoiding: avoiding)
+        self.unsent.insert(key)
+        self.retryAt = nil
+    }
+
+    /// Sends a notice that is lost if it exceeds the rate limit, unless it is critical.
+    mutating func notify(_ notice: MonitorNotice, _ weight: NotificationRateLimiter.Weight? = nil) {
+        if !self.send(notice, weight ?? (notice.severity == .critical ? .critical : .usual), on: nil) {
+            self.update.suppressed.append(notice)
+        }
+    }
+
+    private mutating func send(
+        _ notice: MonitorNotice,
+        _ weight: NotificationRateLimiter.Weight,
+        on topic: String?
+    ) -> Bool {
+        guard let message = self.limiter.admitNotice(notice.message, weight, on: topic, at: self.now) else {
+            return false
+        }
+        var notice = notice
+        notice.message = message
+        self.update.notices.append(notice)
+        if let incident = notice.incident, self.isOpen(incident: incident) {
+            self.usedIncidents.insert(incident)
+            self.storing = .now
+        }
+        return true
+    }
+
+    /// Sends one notice for each incident with unsent ones, and returns those that the rate limit has newly delayed.
+    mutating func sendUnsentNotices() -> [MonitorNotice] {
+        guard !self.unsent.isEmpty, self.retryAt.map({ $0 <= self.now }) ?? true else {
+            return []
+        }
+        let waiting = self.unsent.compactMap { self.open[$0] }.sorted {
+            ($0.since, $0.key.text) < ($1.since, $1.key.text)
+        }
+        var groups = Dictionary(grouping: waiting) { [$0.incident, $0.key.runbook ?? ""] }
+        var delayed: [MonitorNotice] = []
+        for problem in waiting {
+            guard let group = groups.removeValue(forKey: [problem.incident, problem.key.runbook ?? ""]),
+                let first = problem.unsent
+            else {
+                continue
+            }
+            let notice = self.notice(for: group, beginningWith: first)
+            let owner = problem.key.source == .daemon ? problem.key.subject : problem.key.runbook ?? ""
+            let origin = problem.obstacle?.kind == .observed ? "" : owner
+            let topic = "\(origin) \(problem.obstacle?.kind.rawValue ?? "")"
+            let weight: NotificationRateLimiter.Weight =
+                switch problem.obstacle?.kind {
+                case .delayed, .blocked, .refused, .observed: .decision
+                default: notice.severity == .critical ? .critical : .usual
+                }
+            let isSent = self.send(notice, weight, on: topic)
+            delayed += isSent || first.wasSuppressed ? [] : [notice]
+            for member in group {
+                self.open[member.key]?.unsent?.wasSuppressed = true
+                if isSent {
+                    self.open[member.key]?.unsent = nil
+                    self.unsent.remove(member.key)
+                }
+            }
+        }
+        self.retryAt = self.unsent.isEmpty ? nil : self.now + Self.retryPause
+        return delayed
+    }
+
+    /// The maximum number of messages that one notice combines.
+    private static let messagesListed = 5
+
+    private func notice(for group: [Problem], beginningWith first: Problem.UnsentNotice) -> MonitorNotice {
+        var seen: Set<String> = []
+        let notices = group.compactMap(\.unsent).filter { seen.insert($0.message).inserted }
+        var lines = notices.prefix(Self.messagesListed).map(\.message)
+        if notices.count > Self.messagesListed {
+            lines.append("For \(notices.count - Self.messagesListed) more problems, see 'selfheal status'.")
+        }
+        var notice = MonitorNotice(
+            severity: notices.map(\.severity).min { $0.rank < $1.rank } ?? first.severity,
+            runbook: group.first?.key.runbook,
+            message: lines.joined(separator: "\n"),
+            incident: group.first?.incident
+        )
+        notice.avoiding = first.avoiding
+        return notice
+    }
+
+    /// Returns everything that has changed since the last call, or `nil` if nothing has to be stored yet.
+    mutating func takeUpdate(isTick: Bool) -> ProblemUpdate? {
+        let mustStore =
+            self.storing == .now || self.storing == .nextTick && (isTick || !self.update.isEmpty)
+        if mustStore {
+            self.storing = .none
+            self.update.problems = self.stored
+        }
+        guard !self.update.isEmpty else {
+            return nil
+        }
+        defer { self.update = ProblemUpdate() }
+        return self.update
+    }
+
+    /// The problems that the next daemon needs, with one of each incident first in case they must be cut.
+    private var stored: [Problem] {
+        let all = self.open.values.filter { self.usedIncidents.contains($0.incident) || !$0.runs.isEmpty }
+            .map { (problem: $0, name: $0.key.text) }
+            .sorted { ($0.problem.since, $0.name) < ($1.problem.since, $1.name) }.map(\.problem)
+        var seen: Set<String> = []
+        let isEssential = all.map { seen.insert($0.incident).inserted || !$0.runs.isEmpty }
+        return zip(all, isEssential).filter(\.1).map(\.0) + zip(all, isEssential).filter { !$0.1 }.map(\.0)
+    }
+}

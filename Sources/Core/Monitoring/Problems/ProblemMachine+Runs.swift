@@ -1,0 +1,172 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Relates runs to their problems.
+///
+/// Every run has a problem. That of a manual run has no cause, and closes with the run unless the run leaves work.
+extension ProblemMachine {
+    /// The ended runs that a problem remembers.
+    private static let endedRunLimit = 5
+    /// The problems that ended runs have left, beyond which the oldest is closed.
+    static let leftoverLimit = 200
+
+    static func key(ofRun run: RunID, of runbook: String?) -> Problem.Key {
+        Problem.Key(.run, runbook: runbook, run.text)
+    }
+
+    mutating func attach(_ run: RunID, to key: Problem.Key, attempt: String?) {
+        guard let problem = self.open[key], !problem.runs.contains(run) else {
+            return
+        }
+        self.open[key]?.runs.append(run)
+        self.open[key]?.attempt = attempt ?? problem.attempt
+        self.open[key]?.checkAt = nil
+        self.owners[run, default: []].append(key)
+        self.clearObstacle(of: key)
+        // The notices of a manual run have its id as their incident, and its end resolves them.
+        if problem.incident != run.text {
+            self.usedIncidents.insert(problem.incident)
+        }
+        self.storing = .now
+    }
+
+    /// Ends the wait for a requested run, which has begun or has failed to.
+    mutating func release(_ keys: [Problem.Key]) {
+        self.starting.subtract(keys)
+        for key in keys {
+            self.closeResolved(key)
+        }
+    }
+
+    /// Tracks a run that belongs to no other problem.
+    mutating func track(_ run: RunID, of runbook: String, incident: String, attempt: String?) {
+        let key = Self.key(ofRun: run, of: runbook)
+        self.observe(key, .critical, "run \(run) of '\(runbook)' has left work", incident: incident)
+        self.open[key]?.resolution = "the run has ended"
+        self.attach(run, to: key, attempt: attempt)
+    }
+
+    /// Returns the observation that ended a run's cause, if all its problems are over.
+    func resolution(for run: RunID) -> String? {
+        let problems = self.owners[run, default: []].compactMap { self.open[$0] }.filter { $0.key.source != .run }
+        return problems.allSatisfy { $0.resolution != nil } ? problems.first?.resolution : nil
+    }
+
+    func incident(of run: RunID) -> String? {
+        self.owners[run]?.first.flatMap { self.open[$0]?.incident }
+    }
+
+    /// Handles the end of a run; a `nil` outcome means that it was interrupted.
+    mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?, _ remarks: RunRemarks, hasLeftDoubt: Bool) {
+        let keys = self.owners.removeValue(forKey: run) ?? []
+        self.storing = keys.isEmpty ? self.storing : .now
+        for key in keys {
+            self.open[key]?.runs.removeAll { $0 == run }
+            self.remember(run, outcome ?? .failed, at: self.now, hasActed: remarks.hasActed, in: key)
+        }
+        guard let first = keys.first.flatMap({ self.open[$0] }) else {
+            return
+        }
+        let task = outcome.map(remarks.task) ?? "it was interrupted; see 'selfheal show \(run)'"
+        if let task {
+            self.leave(.task, task, after: run, of: first)
+        } else if hasLeftDoubt {
+            self.leave(.doubt, "it left a command in doubt; see 'selfheal show \(run)'", after: run, of: first)
+        } else if let outcome, remarks.isUnremarkable(outcome) {
+            self.closeAttempts(like: first, "Run \(run) has succeeded.")
+        }
+        for key in keys {
+            self.review(key, after: run, outcome ?? .failed, remarks)
+        }
+    }
+
+    /// Plans the check of whether an ended run has fixed a problem.
+    mutating func remember(_ run: RunID, _ outcome: RunOutcome, at end: Instant, hasActed: Bool, in key: Problem.Key) {
+        guard let known = self.open[key]?.endedRuns, !known.contains(where: { $0.run == run }) else {
+            return
+        }
+        let ended = Problem.EndedRun(run: run, outcome: outcome, at: end, hasActed: hasActed)
+        self.open[key]?.endedRuns = known.suffix(Self.endedRunLimit - 1) + [ended]
+        self.check(key, at: self.now + self.settleTime)
+    }
+
+    private mutating func review(_ key: Problem.Key, after run: RunID, _ outcome: RunOutcome, _ remarks: RunRemarks) {
+        guard let problem = self.open[key], problem.runs.isEmpty, !self.starting.contains(key) else {
+            return
+        }
+        let hasOwnProblem = self.open[Self.key(ofRun: run, of: key.runbook)]?.obstacle != nil
+        let ending = "run \(run) ended as \(outcome.rawValue)"
+        if key.source == .run {
+            if !hasOwnProblem, remarks.needsOperator(outcome) {
+                self.leave(.unfixed, remarks.lastPage ?? "it ended as \(outcome.rawValue)", after: run, of: problem)
+            } else if !hasOwnProblem {
+                self.close(key, "Run \(run) ended as \(outcome.rawValue).")
+            }
+        } else if problem.resolution != nil {
+            self.closeResolved(key)
+        } else if problem.isObservable {
+            // The next probes, or the alert's sender, decide.
+            return
+        } else if hasOwnProblem || remarks.isUnremarkable(outcome) {
+            self.close(key, "Run \(run) ended as \(outcome.rawValue).")
+        } else {
+            self.obstruct(key, .unfixed, remarks.lastPage.map { "\(ending): \($0)" } ?? ending)
+            self.open[key]?.checkAt = nil
+            if outcome != .cancelled {
+                self.closeAttempts(like: problem, "Run \(run) replaces it.")
+            }
+        }
+    }
+
+    /// Opens the problem that a run has left for an operator, under the incident of its cause.
+    mutating func leave(_ kind: Problem.Obstacle.Kind, _ text: String, after run: RunID, of cause: Problem) {
+        let key = Self.key(ofRun: run, of: cause.key.runbook)
+        guard self.open[key]?.obstacle == nil else {
+            return
+        }
+        self.observe(
+            key,
+            .critical,
+            "run \(run) of '\(cause.key.runbook ?? "")' has left work",
+            incident: cause.incident
+        )
+        self.obstruct(key, kind, text)
+        self.open[key]?.attempt = cause.attempt
+        self.open[key]?.endedRuns = cause.endedRuns.filter { $0.run == run }
+        self.open[key]?.checkAt = nil
+        self.usedIncidents.insert(cause.incident)
+        self.storing = .now
+        if let problem = self.open[key], kind == .unfixed, problem.endedRuns.last?.outcome != .cancelled {
+            self.closeAttempts(like: problem, "Run \(run) replaces it.")
+        }
+        let leftovers = self.keys[.run, default: []].compactMap { self.open[$0] }.filter(\.runs.isEmpty)
+        if leftovers.count > Self.leftoverLimit,
+            let oldest = leftovers.min(by: { ($0.since, $0.key.subject) < ($1.since, $1.key.subject) })
+        {
+            self.close(oldest.key, "Closed, because \(Self.leftoverLimit) later runs need an operator.")
+        }
+    }
+
+    /// Closes the other problems that only record an unsuccessful run of the same runbook with the same parameters.
+    private mutating func closeAttempts(like problem: Problem, _ text: String) {
+        guard let attempt = problem.attempt else {
+            return
+        }
+        let earlier = [Problem.Source.run, .webhook, .schedule].flatMap { self.keys[$0] ?? [] }.filter {
+            $0 != problem.key && !self.starting.contains($0) && self.open[$0]?.attempt == attempt
+                && self.open[$0]?.obstacle?.kind == .unfixed
+        }
+        for key in earlier.sorted(by: { $0.text < $1.text }) {
+            self.close(key, text)
+        }
+    }
+
+    mutating func runSettled(_ run: RunID) {
+        for key in self.keys(of: .run) where key.subject == run.text && self.open[key]?.obstacle?.kind == .doubt {
+            self.close(key, "The commands of run \(run) are settled.")
+        }
+    }
+}

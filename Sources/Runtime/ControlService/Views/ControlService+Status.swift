@@ -1,0 +1,153 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import AuditLog
+package import ControlAPI
+import Monitoring
+import RunPlan
+import RunPorts
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import SystemIO
+
+/// Lists the open problems, and closes them for operators.
+extension ControlService {
+    private static let problemLimit = 500
+    private static let reasonLimit = 1_000
+    private static let waitingStates = [RunState.waitingForApproval, .inDoubt, .endedInDoubt].map(\.rawValue)
+
+    /// Returns what the caller may read of one cluster, or of all.
+    package func status(of name: String?, as principal: Principal) async throws(ControlFailure) -> StatusReport {
+        try principal.require(.read, on: nil)
+        guard let daemon = self.engine.daemon else {
+            throw ControlFailure.noDaemon
+        }
+        let cluster = name == nil ? nil : try self.configuration.cluster(named: name).inventory
+        let monitors = daemon.attachedMonitors.filter { monitor in
+            cluster.map { monitor.clusterKeys.contains($0.home) } ?? true
+        }
+        let isSelected = { (other: String?) in other == nil || cluster == nil || other == cluster?.clusterName }
+        let problems = self.problems(for: principal).map(\.entry).filter { isSelected($0.cluster) }
+        var runs: [RunEntry] = []
+        for state in ["unfinished", RunState.endedInDoubt.rawValue] {
+            runs += try await self.runs(RunQuery(state: state, cluster: name, limit: Self.problemLimit), as: principal)
+                .runs
+        }
+        let freezes = try await self.freezes(as: principal).filter { isSelected($0.cluster) }
+        let mayReadNodes = principal.may(.read, on: Self.nodesResource, in: .anyCluster)
+        let nodes = mayReadNodes ? try await self.nodes(as: principal).filter { isSelected($0.cluster) } : []
+        return StatusReport(
+            at: self.engine.clock.now.milliseconds,
+            needsOperator: problems.contains { $0.state == ProblemStatus.State.needsOperator.rawValue }
+                || runs.contains { Self.waitingStates.contains($0.state) }
+                || freezes.contains { $0.by == Engine.daemonName.text },
+            problems: Array(problems.prefix(Self.problemLimit)),
+            omittedProblems: max(0, problems.count - Self.problemLimit),
+            runs: runs,
+            waitingAlerts: monitors.reduce(0) { $0 + $1.waitingAlerts },
+            nodes: Self.summaries(of: nodes),
+            freezes: freezes,
+            instances: principal.may(.read, on: Permission.everything) ? self.instanceEntries : []
+        )
+    }
+
+    func close(
+        problem id: String,
+        because reason: String,
+        as principal: Principal
+    ) async throws(ControlFailure) -> ControlResult {
+        try principal.requireOperator()
+        try principal.require(.cancel, on: nil)
+        guard self.engine.daemon != nil else {
+            throw ControlFailure.noDaemon
+        }
+        guard let (monitor, problem) = self.problems(for: principal).first(where: { $0.entry.id == id }) else {
+            throw ControlFailure(
+                .notFound,
+                "there is no open problem '\(id.prefix(100))'; 'selfheal status' lists them"
+            )
+        }
+        try principal.require(
+            .cancel,
+            on: problem.runbook ?? Permission.everything,
+            in: Self.scope(of: problem.cluster)
+        )
+        let reason = reason.prefix(Self.reasonLimit).printable
+        if let refusal = await monitor.close(problem: id, by: principal.name, because: reason) {
+            throw ControlFailure(.conflict, "problem \(id) cannot be closed: \(refusal)")
+        }
+        let details: KeyValuePairs<String, String?> = ["problem": id, "summary": problem.summary, "reason": reason]
+        await self.engine.auditTrail.record(
+            [AuditEvent(.problemClosed, at: self.engine.clock.now, by: principal.name.text, run: problem.run, details)]
+        )
+        return .closed(problem: id, summary: problem.summary)
+    }
+
+    /// Returns the problems that the caller may read, those that need an operator first.
+    private func problems(for principal: Principal) -> [(monitor: any AttachedMonitor, entry: ProblemEntry)] {
+        let configuration = self.configuration
+        var found: [(monitor: any AttachedMonitor, entry: ProblemEntry)] = []
+        for monitor in self.engine.daemon?.attachedMonitors ?? [] {
+            let own = monitor.scope == .spanning ? nil : configuration.seen(by: monitor.scope).inventory.clusterName
+            for problem in monitor.problems {
+                let key = problem.key
+                let cluster = key.source == .daemon ? nil : own
+                let resource = key.runbook ?? (key.source == .node ? Self.nodesResource : Permission.everything)
+                guard principal.may(.read, on: resource, in: Self.scope(of: cluster)) else {
+                    continue
+                }
+                let mayClose = principal.may(
+                    .cancel,
+                    on: key.runbook ?? Permission.everything,
+                    in: Self.scope(of: cluster)
+                )
+                let entry = ProblemEntry(
+                    id: problem.id,
+                    cluster: cluster,
+                    source: key.source.rawValue,
+                    runbook: key.runbook,
+                    severity: problem.severity.rawValue,
+                    since: problem.since.milliseconds,
+                    summary: problem.summary,
+                    nodes: problem.nodes.map(\.text),
+                    state: problem.state.rawValue,
+                    detail: problem.detail,
+                    run: problem.run?.text,
+                    isClosable: problem.isClosable && mayClose
+                )
+                found.append((monitor, entry))
+            }
+        }
+        let urgent = ProblemStatus.State.needsOperator.rawValue
+        return found.filter { $0.entry.state == urgent } + found.filter { $0.entry.state != urgent }
+    }
+
+    private static func scope(of cluster: String?) -> Permission.Scope {
+        cluster.map { .cluster($0) } ?? .allClusters
+    }
+
+    private static func summaries(of nodes: [NodeStatus]) -> [NodeSummary] {
+        Dictionary(grouping: nodes, by: \.cluster).sorted { $0.key < $1.key }.map { cluster, nodes in
+            let names = Dictionary(grouping: nodes, by: \.health).mapValues { $0.map(\.name) }
+            return NodeSummary(
+                cluster: cluster,
+                up: names["up"]?.count ?? 0,
+                down: names["down"] ?? [],
+                unknown: names["unknown"] ?? [],
+                unmonitored: names["unmonitored"]?.count ?? 0
+            )
+        }
+    }
+
+    private var instanceEntries: [InstanceEntry] {
+        guard let view = self.engine.instances?() else {
+            return []
+        }
+        return view.instances.map { instance in
+            let role = instance.id == view.leader?.id ? "leader" : instance.isStandby ? "standby" : "follower"
+            return InstanceEntry(id: instance.id, role: role, isAlive: instance.isAlive, version: instance.version)
+        }
+    }
+}

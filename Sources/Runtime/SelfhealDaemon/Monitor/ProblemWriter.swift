@@ -1,0 +1,71 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Logging
+import Monitoring
+import Outbox
+import RunVocabulary
+import SelfhealEngine
+import Synchronization
+
+/// Stores the updates of one monitor's problems in order; those that arrive during a write share the next one.
+final class ProblemWriter: Sendable {
+    private struct Batch {
+        var problems: [Problem]?
+        var changes = OutboxChanges()
+        var waiters: [AsyncStream<Void>.Continuation] = []
+    }
+
+    private let batch = Mutex(Batch())
+    private let wakeUps = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    func add(_ update: ProblemUpdate, of monitor: ClusterMonitor) {
+        let routes = monitor.engine.noticeRoutes
+        self.batch.withLock { batch in
+            batch.problems = update.problems ?? batch.problems
+            routes.add(update, at: monitor.now, cluster: monitor.clusterKey, label: monitor.label, to: &batch.changes)
+        }
+        self.wakeUps.continuation.yield()
+    }
+
+    /// Waits until the updates so far have been written, or the calling task is cancelled.
+    func flush() async {
+        let (written, waiter) = AsyncStream.makeStream(of: Void.self)
+        self.batch.withLock { $0.waiters.append(waiter) }
+        if case .terminated = self.wakeUps.continuation.yield() {
+            return
+        }
+        for await _ in written {}
+    }
+
+    /// Writes until the task is cancelled.
+    func run(for monitor: ClusterMonitor) async {
+        for await _ in self.wakeUps.stream {
+            let batch = self.take()
+            do {
+                try await monitor.engine.store(batch.problems, with: batch.changes, in: monitor.scope)
+            } catch {
+                monitor.log(
+                    .error,
+                    "store",
+                    "cannot store the open problems: \(EngineError(describing: error).message)"
+                )
+            }
+            self.release(batch)
+        }
+        self.release(self.take())
+    }
+
+    private func take() -> Batch {
+        self.batch.withLock { batch in
+            defer { batch = Batch() }
+            return batch
+        }
+    }
+
+    private func release(_ batch: Batch) {
+        for waiter in batch.waiters {
+            waiter.finish()
+        }
+    }
+}

@@ -1,0 +1,84 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import Monitoring
+package import Outbox
+import RunCore
+import RunPlan
+import RunStorage
+package import RunVocabulary
+import SelfhealConfiguration
+import SystemIO
+
+/// Stores the problems of the monitors, and reads what they need to know about runs.
+extension Engine {
+    package func problems(in scope: MonitorScope) async throws -> [Problem] {
+        try await self.store.value(for: StateKeys.problems(scope)) ?? []
+    }
+
+    /// Stores problems together with their notifications; if the store has failed, those are sent anyway.
+    package func store(_ problems: [Problem]?, with changes: OutboxChanges, in scope: MonitorScope) async throws {
+        guard var problems else {
+            return await self.outbox.submit(changes)
+        }
+        do {
+            var setting = try StateKeys.problems(scope).setting(problems)
+            // The next daemon finds the others again, under new incidents.
+            while setting.value.utf8.count > JournalLimits.valueBytes {
+                problems.removeLast((problems.count + 1) / 2)
+                setting = try StateKeys.problems(scope).setting(problems)
+            }
+            if changes.isEmpty {
+                return try await self.store.setSetting(setting.key, to: setting.value)
+            }
+            try await self.store.appendAudit([], with: setting, outbox: changes)
+            self.outbox.didStore(changes)
+        } catch {
+            await self.outbox.submit(changes)
+            throw error
+        }
+    }
+
+    /// Returns the time at which the oldest stored problem began.
+    func oldestProblem() async throws -> Instant? {
+        var oldest = Soonest()
+        for scope in self.configuration.monitorScopes {
+            oldest.add(try await self.problems(in: scope).map(\.since).min())
+        }
+        return oldest.moment
+    }
+
+    /// Returns the remarks of a run; an unreadable run is assumed to have changed something.
+    package func remarks(of run: RunID) async -> RunRemarks {
+        var known = KnownRun(run: run, runbook: "", began: self.clock.now)
+        await self.replay(&known)
+        return known.remarks
+    }
+
+    /// Adds what the journals say to the runs that are unfinished, or that the stored problems take to be.
+    package func replay(_ runs: [KnownRun], for problems: [Problem]) async -> [KnownRun] {
+        let unfinished = Set(problems.flatMap(\.runs))
+        var runs = runs
+        for index in runs.indices where runs[index].ended == nil || unfinished.contains(runs[index].run) {
+            await self.replay(&runs[index])
+        }
+        return runs
+    }
+
+    private func replay(_ run: inout KnownRun) async {
+        do {
+            var machine = RunMachine(binding: try await self.store.binding(of: run.run))
+            run.incident = machine.binding.incident
+            for event in try await self.store.events(of: run.run) {
+                for effect in try machine.handle(event) {
+                    run.remarks.add(effect)
+                    if case .act(let action) = effect, action.effectClass.isMutating, let node = action.target {
+                        run.changedNodes.insert(node)
+                    }
+                }
+            }
+        } catch {
+            run.remarks.hasActed = true
+        }
+    }
+}
