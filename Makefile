@@ -28,7 +28,7 @@
 #                      SELFHEAL=FILE injects the faults into that binary instead of the debug build
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
 
 export SWIFT ?= swift
 CASE ?= quorum
@@ -130,6 +130,10 @@ bench-prover: packages-test
 		$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product $$product || exit; \
 	done
 	scripts/bench-prover
+
+campaign: packages-build
+	$(SWIFT) build --configuration release --product DaemonCampaign --static-swift-stdlib --scratch-path .build-release
+	seq 0 2500 47500 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 2500
 
 torture: packages-test
 	scripts/build --build-tests

@@ -417,6 +417,7 @@ let package = Package(
                 "SelfhealEngine", "SystemIO",
             ]
         ),
+        executable("Benchmarks/DaemonCampaign", ["DaemonSimulation"]),
         cExecutable("Benchmarks/ProbeFloor"),
         cExecutable("Benchmarks/FleetFloor", libraries: ["ssh"]),
         cExecutable("Benchmarks/JournalFloor", libraries: ["sqlite3"]),
@@ -434,6 +435,11 @@ let package = Package(
             "Tests/Support/RunTestSupport",
             ["RunCore", "RunPlan", "RunPorts", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
         ),
+        module(
+            "Tests/Support/DaemonSimulation",
+            ["Escalations", "Monitoring", "Outbox", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
+        ),
+        tests("DaemonSimulationTests", ["DaemonSimulation"]),
         tests(
             "AdapterTests",
             [

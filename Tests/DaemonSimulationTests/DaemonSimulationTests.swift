@@ -1,0 +1,45 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import DaemonSimulation
+import Testing
+
+/// Checks the invariants of problems in seeded histories; `DaemonCampaign SEED` prints the trace of one.
+@Suite struct DaemonSimulationTests {
+    private static func violations(
+        _ seeds: Range<UInt64>,
+        _ site: Site,
+        _ fault: History.Fault? = nil
+    ) -> some Sequence<String> {
+        seeds.lazy.compactMap { seed in
+            var history = History(seed: seed, of: site, fault: fault)
+            history.run()
+            return history.violation.map { "seed \(seed): \($0)" }
+        }
+    }
+
+    @Test(arguments: 0..<10 as Range<UInt64>)
+    func `problems are reported, and their pages last as long as they do`(part: UInt64) throws {
+        #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site())) == [])
+    }
+
+    @Test(arguments: [
+        (History.Fault.resolvesWhenRunSucceeds, "is resolved, but"),
+        (.keepsObsoleteRequests, "a page is repeated"),
+        (.ignoresUnhandledNodes, "has neither a run nor an open page"),
+        (.forgetsProblemsAtRestart, "these remain"),
+    ])
+    func `a planted fault is found`(fault: History.Fault, words: String) throws {
+        #expect(Self.violations(0..<500, try Site(), fault).contains { $0.contains(words) })
+    }
+
+    @Test func `a seed gives the same history each time`() throws {
+        let site = try Site()
+        let traces = (0..<2).map { _ in
+            var history = History(seed: 7, of: site, isTraced: true)
+            history.run()
+            return history.trace
+        }
+        #expect(traces[0] == traces[1] && traces[0]?.isEmpty == false)
+    }
+}

@@ -1,0 +1,219 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import Outbox
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// A run, whose machine stands for its journal.
+final class SimulatedRun {
+    var machine: RunMachine
+    var messages: RunMessages
+    var failures: FailureWatch
+    var remarks = RunRemarks()
+    var changedNodes: Set<NodeName> = []
+    /// The results of its commands, as their receipts have them.
+    var receipts: [EffectID: CommandReport] = [:]
+    var alarm: Instant?
+    let began: Instant
+    var ended: Instant?
+    let alert: Alert?
+    let subject: String?
+    /// The nodes or the queue that it was started for.
+    var concerns: [String] = []
+    /// Whether an operator has closed the problem that it left.
+    var isClosed = false
+
+    init(_ binding: RunBinding, alert: Alert?, subject: String?, routes: NoticeRoutes, at moment: Instant) {
+        self.machine = RunMachine(binding: binding, digest: "digest")
+        self.messages = RunMessages(of: binding, routes: routes)
+        self.failures = FailureWatch(run: binding.run, runbook: binding.plan.runbook)
+        (self.began, self.alert, self.subject) = (moment, alert, subject)
+    }
+
+    var id: RunID { self.machine.binding.run }
+    var runbook: String { self.machine.binding.plan.runbook }
+    var isManual: Bool { self.runbook == "maintain" }
+
+    /// Whether it has ended in a way that only an operator can clear.
+    var hasLeftWork: Bool {
+        self.machine.outcome.map { $0 == .succeeded ? self.runbook == "promote" : self.remarks.hasActed } ?? false
+    }
+
+    /// The run as the next daemon reads it from the store.
+    var known: KnownRun {
+        let binding = self.machine.binding
+        var run = KnownRun(
+            run: self.id,
+            runbook: self.runbook,
+            began: self.began,
+            ended: self.ended,
+            outcome: self.machine.outcome
+        )
+        (run.subject, run.alert, run.incident) = (self.subject, self.alert, binding.incident)
+        (run.remarks, run.changedNodes, run.parameters) = (self.remarks, self.changedNodes, binding.parameters)
+        run.person = self.isManual ? binding.requestedBy : nil
+        run.isForCondition = !self.isManual && self.alert == nil
+        run.locks = binding.plan.locks.map(\.name)
+        (run.isResumed, run.isWaiting) = (self.ended == nil, !self.machine.openGates.isEmpty)
+        run.isAsked = self.machine.awaitsStartApproval
+        return run
+    }
+}
+
+/// Drives runs against the simulated nodes, and lets an operator vote.
+extension History {
+    private func binding(of plan: Plan, _ parameters: [String: Fact], by person: PersonName) -> RunBinding {
+        RunBinding(
+            run: RunID("run-\(self.now.milliseconds)-\(self.runs.count)"),
+            plan: plan,
+            parameters: parameters,
+            inventory: self.site.inventory,
+            requestedBy: person
+        )
+    }
+
+    func run(_ id: RunID) -> SimulatedRun? {
+        self.runs.last { $0.id == id }
+    }
+
+    mutating func start(_ launch: Launch) {
+        var binding = self.binding(of: launch.plan, launch.parameters, by: "selfheal")
+        binding.incident = self.fault == .resolvesWhenRunSucceeds ? nil : launch.incident
+        if let accepted = launch.alert {
+            self.alerts[Int(accepted.number)].isAnswered = true
+        }
+        let began = MonitorEvent.runBegan(
+            binding.run,
+            runbook: launch.plan.runbook,
+            subject: launch.subject,
+            at: self.now
+        )
+        self.schedule(work: .monitor(began))
+        self.begin(binding, answering: launch.alert?.alert, subject: launch.subject)
+    }
+
+    mutating func requestMaintenance() {
+        let binding = self.binding(of: self.site.maintain, ["node": .string("cache1")], by: "lin")
+        self.daemon?.manualRuns[binding.run] = binding
+        self.tell(
+            .asked(
+                binding.run,
+                runbook: "maintain",
+                by: "lin",
+                isAnyway: false,
+                parameters: binding.parameters,
+                at: self.now
+            )
+        )
+    }
+
+    mutating func begin(_ binding: RunBinding, answering alert: Alert?, subject: String?) {
+        let run = SimulatedRun(binding, alert: alert, subject: subject, routes: self.site.routes, at: self.now)
+        run.concerns =
+            run.runbook == "report"
+            ? Site.databases.filter { self.truth.failedSince($0) != nil }.map(\.text)
+            : binding.parameters.values.map(\.text)
+        self.runs.append(run)
+        self.note("\(run.id) of \(run.runbook) begins for \(run.concerns)")
+        self.advance(run.id, .started(at: self.now))
+    }
+
+    mutating func resumeRuns() {
+        for run in self.runs where run.ended == nil {
+            run.messages = RunMessages(of: run.machine.binding, routes: self.site.routes)
+            run.alarm = nil
+            self.advance(run.id, .resumed(at: self.now))
+        }
+    }
+
+    mutating func advance(_ id: RunID, _ event: RunEvent) {
+        guard let run = self.run(id), run.ended == nil, let effects = try? run.machine.handle(event) else {
+            return
+        }
+        var changes = OutboxChanges()
+        run.messages.add(
+            event,
+            causing: effects,
+            failure: run.failures.notice(after: event, causing: effects),
+            to: &changes
+        )
+        for effect in effects {
+            run.remarks.add(effect)
+            self.perform(effect, of: run)
+        }
+        if !changes.isEmpty {
+            self.outbox.apply(changes)
+            self.deliver()
+        }
+        if let due = run.machine.wakeAt, due != run.alarm {
+            run.alarm = due
+            self.schedule(work: .run(id) { .clockReached(at: $0) }, after: due.elapsed(since: self.now))
+        }
+    }
+
+    private mutating func perform(_ effect: RunEffect, of run: SimulatedRun) {
+        switch effect {
+        case .act(let action):
+            _ = try? run.machine.handle(.began(action.effect, at: self.now))
+            if let node = action.target, run.changedNodes.insert(node).inserted {
+                self.schedule(work: .monitor(.runChanged(run.id, node, at: self.now)))
+            }
+            self.schedule(.endCommand(run.id, action), after: self.span(upTo: .seconds(25)))
+        case .inquire(let action):
+            if let report = run.receipts[action.effect] {
+                self.schedule(work: .run(run.id) { .ended(action.effect, report, at: $0) })
+            }
+        case .openGate(let gate):
+            self.schedule(work: .monitor(.runWaits(run.id, true, at: self.now)))
+            if self.chance(75) {
+                self.schedule(.vote(run.id, gate), after: self.span(upTo: .minutes(4)))
+            }
+        case .closeGate: self.schedule(work: .monitor(.runWaits(run.id, false, at: self.now)))
+        case .notify(let notice):
+            let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
+            self.schedule(
+                work: .run(run.id) { .notified(notice.id, deliveries: deliveries, at: $0) },
+                after: .seconds(1)
+            )
+        case .finish(let outcome, _):
+            run.ended = self.now
+            self.note("\(run.id) ends as \(outcome)")
+            let delay = self.span(upTo: .seconds(1))
+            self.schedule(work: .monitor(.runEnded(run.id, outcome, run.remarks, at: self.now + delay)), after: delay)
+        case .observe, .probe, .stop, .note: break
+        }
+    }
+
+    mutating func endCommand(_ action: Action, of id: RunID) {
+        guard let run = self.run(id) else {
+            return
+        }
+        let succeeds = self.freeze == nil && self.chance(85)
+        switch (action.step.stepName.text, action.target) {
+        case ("restart", let node?) where succeeds && self.truth.failure(of: node) == .crashed: self.recover(node)
+        case ("stop", let node?) where succeeds && !self.truth.isCalm: _ = self.truth.fail(node, .crashed, at: self.now)
+        case ("drain", _) where succeeds && self.chance(70): run.concerns.first.map { self.endAlert($0) }
+        default: break
+        }
+        let report = CommandReport(.exited(status: succeeds ? 0 : 1))
+        run.receipts[action.effect] = report
+        self.schedule(work: .run(id) { .ended(action.effect, report, at: $0) })
+    }
+
+    mutating func vote(at gate: Gate, of id: RunID) {
+        guard let run = self.run(id), !run.machine.openGates.isEmpty else {
+            return
+        }
+        let decision: Vote.Decision = self.chance(85) ? .granted : .denied
+        let needsSlot = decision == .granted && run.machine.awaitsStartApproval
+        guard let daemon = self.daemon, !needsSlot || daemon.monitor.admit(id) == nil else {
+            return self.schedule(.vote(id, gate), after: .minutes(1))
+        }
+        self.note("\(id): \(decision)")
+        let vote = Vote(person: "ada", roles: ["sre"], decision: decision, digest: gate.digest, comment: "")
+        self.advance(id, .voted(gate.step, vote, at: self.now))
+    }
+}

@@ -1,0 +1,231 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import Outbox
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// One seeded history of a daemon in virtual time, with the real monitor, runs, outbox and escalations.
+///
+/// Trouble comes for a quarter of an hour. Then everything recovers, and every page must get resolved.
+package struct History {
+    /// A mistake that the simulated daemon can make on purpose, to show that the checks find it.
+    package enum Fault: String, CaseIterable, Sendable {
+        case resolvesWhenRunSucceeds
+        case keepsObsoleteRequests
+        case ignoresUnhandledNodes
+        case forgetsProblemsAtRestart
+    }
+
+    enum Event {
+        case fail(NodeName, Truth.Failure, for: Milliseconds)
+        case recover(NodeName, since: Instant)
+        case fire(queue: String, for: Milliseconds)
+        case endAlert(queue: String, since: Instant)
+        /// The alert's sender repeats its state until the daemon has it.
+        case send(queue: String, since: Instant)
+        case webhook
+        case maintain
+        case freeze(for: Milliseconds)
+        case unfreeze
+        case reload
+        case crash(for: Milliseconds)
+        case start
+        case endCommand(RunID, Action)
+        case vote(RunID, Gate)
+        case calm
+        case inspect
+        /// Work in the daemon's memory, which a crash loses.
+        indirect case inProcess(Int, Work)
+    }
+
+    enum Work {
+        case monitor(MonitorEvent)
+        case wake(Instant)
+        case launch(Launch)
+        case write
+        case deliver(Instant)
+        case attempt(OutboxRow)
+        case run(RunID, (Instant) -> RunEvent)
+    }
+
+    static let troubleTime = Milliseconds.minutes(15)
+    private static let timeLimit = Milliseconds.minutes(45)
+
+    let site: Site
+    let fault: Fault?
+    var now = Instant(milliseconds: 0)
+    var truth = Truth()
+    var pager = Pager()
+    package internal(set) var violation: String?
+    /// What happened, if it is recorded.
+    package private(set) var trace: [String]?
+    private var random: UInt64
+    /// The events to come, the next one last.
+    private var queue: [(at: Instant, event: Event)] = []
+
+    // The configuration and the store.
+    var plans: [Plan] = []
+    var outbox = SimulatedOutbox()
+    var runs: [SimulatedRun] = []
+    var alerts: [(accepted: AcceptedAlert, isAnswered: Bool)] = []
+    var storedProblems: [Problem] = []
+    var storedConditions: [String: ConditionSnapshot] = [:]
+    var freeze: Freeze?
+
+    // The process.
+    var daemon: SimulatedProcess?
+    var processCount = 0
+    var stoppedAt: Instant?
+
+    package init(seed: UInt64, of site: Site, fault: Fault? = nil, isTraced: Bool = false) {
+        (self.site, self.fault, self.random, self.trace) = (site, fault, seed, isTraced ? [] : nil)
+        self.configure()
+        self.schedule(.start, after: .zero)
+        self.schedule(.inspect, after: .seconds(30))
+        self.schedule(.calm, after: Self.troubleTime)
+        for _ in 0..<(3 + self.number(below: 10)) {
+            self.planTrouble(at: Milliseconds(Int64(self.number(below: Int(Self.troubleTime.count) - 200_000))))
+        }
+    }
+
+    private mutating func planTrouble(at start: Milliseconds) {
+        let span = self.span(upTo: self.chance(50) ? .minutes(2) : .minutes(14))
+        let node = self.pick(Site.nodes)
+        switch self.number(below: 20) {
+        case 0...6: self.schedule(.fail(node, self.pick(Truth.Failure.allCases), for: span), after: start)
+        case 7, 8:
+            let failure = self.pick(Truth.Failure.allCases)
+            for other in Site.nodes where self.chance(50) {
+                self.schedule(.fail(other, failure, for: span + self.span(upTo: .minutes(1))), after: start)
+            }
+        case 9:
+            for round in 0..<3 {
+                self.schedule(.fail(node, .broken, for: .seconds(42)), after: start + Milliseconds.seconds(85) * round)
+            }
+        case 10, 11: self.schedule(.fire(queue: self.pick(Site.queues), for: span), after: start)
+        case 12: self.schedule(.webhook, after: start)
+        case 13: self.schedule(.maintain, after: start)
+        case 14, 15: self.schedule(.freeze(for: span), after: start)
+        case 16: self.schedule(.reload, after: start)
+        default: self.schedule(.crash(for: self.span(upTo: .seconds(90))), after: start)
+        }
+    }
+
+    /// Chooses the watched runbooks.
+    mutating func configure() {
+        let restart = self.site.restart[self.pick([0, 0, 0, 1, 1, 2])]
+        self.plans =
+            [self.site.drain, self.site.promote] + [restart, self.site.report].filter { _ in self.chance(90) }
+    }
+
+    /// Runs until all is quiet or a check fails.
+    package mutating func run() {
+        while self.violation == nil, let next = self.queue.popLast() {
+            self.now = next.at
+            self.handle(next.event)
+            if case .inspect = next.event {
+                self.inspect()
+                if self.truth.isCalm, self.isSettled {
+                    return
+                }
+                if self.now > Instant(milliseconds: 0) + Self.timeLimit {
+                    self.violation = self.violation ?? self.leftovers
+                }
+                self.schedule(.inspect, after: .seconds(30))
+            }
+        }
+    }
+
+    private mutating func handle(_ event: Event) {
+        switch event {
+        case .fail(let node, let failure, let span):
+            if !self.truth.isCalm, self.truth.fail(node, failure, at: self.now) {
+                self.note("\(node) is \(failure)")
+                self.schedule(.recover(node, since: self.now), after: span)
+            }
+        case .recover(let node, let since): if self.truth.failedSince(node) == since { self.recover(node) }
+        case .fire(let queue, let span):
+            if self.truth.firing[queue] == nil {
+                self.truth.firing[queue] = self.now
+                self.schedule(.send(queue: queue, since: self.now), after: .zero)
+                self.schedule(.endAlert(queue: queue, since: self.now), after: span)
+            }
+        case .endAlert(let queue, let since): if self.truth.firing[queue] == since { self.endAlert(queue) }
+        case .send(let queue, let since): self.sendAlert(for: queue, since: since)
+        case .webhook: self.sendWebhook()
+        case .maintain: self.requestMaintenance()
+        case .freeze(let span):
+            if self.freeze == nil {
+                self.setFreeze(Freeze(by: "ada", because: "change", since: self.now))
+                self.schedule(.unfreeze, after: span)
+            }
+        case .unfreeze: self.setFreeze(nil)
+        case .reload: self.reload()
+        case .crash(let span): self.crash(for: span)
+        case .start: self.startDaemon()
+        case .endCommand(let run, let action): self.endCommand(action, of: run)
+        case .vote(let run, let gate): self.vote(at: gate, of: run)
+        case .calm:
+            self.truth.isCalm = true
+            self.setFreeze(nil)
+            for node in Site.nodes {
+                self.recover(node)
+            }
+            for queue in Site.queues {
+                self.endAlert(queue)
+            }
+        case .inspect: break
+        case .inProcess(let process, let work):
+            if process == self.processCount, self.daemon != nil { self.perform(work) }
+        }
+    }
+
+    mutating func recover(_ node: NodeName) {
+        if self.truth.recover(node, at: self.now) {
+            self.note("\(node) recovers")
+        }
+    }
+
+    mutating func endAlert(_ queue: String) {
+        if let since = self.truth.firing.removeValue(forKey: queue) {
+            self.note("the alert for \(queue) ends")
+            self.truth.endedAt[queue] = self.now
+            self.schedule(.send(queue: queue, since: since), after: .seconds(1))
+        }
+    }
+
+    // MARK: Time and chance
+
+    mutating func schedule(_ event: Event, after span: Milliseconds) {
+        let moment = self.now + span
+        self.queue.insert((moment, event), at: (self.queue.lastIndex { $0.at > moment } ?? -1) + 1)
+    }
+
+    mutating func schedule(work: Work, after span: Milliseconds = .zero) {
+        self.schedule(.inProcess(self.processCount, work), after: span)
+    }
+
+    mutating func note(_ text: @autoclosure () -> String) {
+        let moment = self.now.milliseconds
+        self.trace?.append("\(moment / 1_000).\(moment % 1_000 / 100)s \(text())")
+    }
+
+    /// The next number of SplitMix64.
+    mutating func number(below limit: Int) -> Int {
+        self.random &+= 0x9E37_79B9_7F4A_7C15
+        var mixed = (self.random ^ self.random >> 30) &* 0xBF58_476D_1CE4_E5B9
+        mixed = (mixed ^ mixed >> 27) &* 0x94D0_49BB_1331_11EB
+        return Int((mixed ^ mixed >> 31) % UInt64(limit))
+    }
+
+    mutating func chance(_ percent: Int) -> Bool { self.number(below: 100) < percent }
+
+    mutating func pick<Value>(_ values: [Value]) -> Value { values[self.number(below: values.count)] }
+
+    mutating func span(upTo limit: Milliseconds) -> Milliseconds {
+        Milliseconds(Int64(1 + self.number(below: Int(limit.count))))
+    }
+}

@@ -1,0 +1,111 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Escalations
+import Monitoring
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+
+/// The simulated installation: four web servers that a runbook restarts, two databases that one only reports, and a
+/// cache that none covers.
+package struct Site: Sendable {
+    static let webServers: [NodeName] = ["web1", "web2", "web3", "web4"]
+    static let databases: [NodeName] = ["db1", "db2"]
+    static let nodes = webServers + databases + ["cache1"]
+    static let queues = ["orders", "mail"]
+
+    let inventory: Inventory
+    /// The runbook for web servers, with each autonomy.
+    let restart: [Plan]
+    let report: Plan
+    let drain: Plan
+    let promote: Plan
+    let maintain: Plan
+    let routes: NoticeRoutes
+
+    package init() throws {
+        let nodes = Self.nodes.map { name in
+            var node = Node(name: name, host: name.text, roles: [String(name.text.dropLast())])
+            node.monitor = .tcp(port: "app")
+            return node
+        }
+        self.inventory = Inventory(clusterName: "shop", clusterID: "", nodes: nodes, services: [])
+        self.restart = try ["automatic", "approve", "observe"].map { try PlanFixture.plan(Self.restart($0)) }
+        self.report = try PlanFixture.plan(Self.report)
+        self.drain = try PlanFixture.plan(Self.drain)
+        self.promote = try PlanFixture.plan(Self.promote)
+        self.maintain = try PlanFixture.plan(Self.maintain)
+        var level = EscalationPolicy.Level(after: .seconds(45))
+        (level.channels, level.remindEvery, level.reminders) = (["sms"], .seconds(90), 30)
+        self.routes = NoticeRoutes(
+            title: "Selfheal",
+            channels: ["pager"],
+            escalation: EscalationRules(policies: [EscalationPolicy(name: "sre", levels: [level])])
+        )
+    }
+
+    static var settings: MonitorSettings {
+        var settings = MonitorSettings()
+        (settings.every, settings.timeout, settings.reportAfter) = (.seconds(20), .seconds(2), .seconds(40))
+        (settings.entryApprovers, settings.approvalTimeout) = ([.role("sre")], .minutes(8))
+        (settings.channels, settings.cooldown, settings.panicThreshold) = (["pager"], .minutes(2), 50)
+        (settings.flapChanges, settings.flapWindow, settings.breakerWindow) = (3, .minutes(4), .minutes(10))
+        return settings
+    }
+
+    private static func restart(_ autonomy: String) -> String {
+        """
+        runbook: restart
+        parameters: { node: { type: string } }
+        targets:
+          web: { role: web }
+          chosen: { role: web, nodes: ["${{ parameters.node }}"] }
+        triggers:
+          - { for_each: { as: n, in: web }, condition: n.health == 'down', parameters: { node: n.name }, for: 20s }
+        autonomy: \(autonomy)
+        locks: [web]
+        steps:
+          - { id: restart, run: { targets: chosen, command: [restart], effect: changes } }
+          - { id: undrain, run: { targets: chosen, command: [undrain], effect: changes } }
+        """
+    }
+
+    private static let report = """
+        runbook: report
+        targets: { db: { role: db } }
+        triggers: [{ condition: "db.exists(n, n.health == 'down')", for: 20s }]
+        autonomy: automatic
+        steps:
+          - { id: page, notify: { channels: [pager], severity: critical, message: A database is down. } }
+        """
+
+    private static let drain = """
+        runbook: drain
+        parameters: { queue: { type: string } }
+        triggers: [{ alert: Stuck, parameters: { queue: queue } }]
+        autonomy: approve
+        steps:
+          - { id: drain, run: { local: true, command: [drain], effect: changes } }
+        """
+
+    private static let promote = """
+        runbook: promote
+        triggers: [{ webhook: promote }]
+        autonomy: automatic
+        steps:
+          - { id: promote, run: { local: true, command: [promote], effect: changes } }
+          - { id: page, notify: { channels: [pager], severity: warning, message: Point the clients at it. } }
+        """
+
+    private static let maintain = """
+        runbook: maintain
+        parameters: { node: { type: string } }
+        targets:
+          chosen: { role: cache, nodes: ["${{ parameters.node }}"] }
+        steps:
+          - { id: stop, run: { targets: chosen, command: [stop], effect: changes } }
+          - { id: swap, approve: { from: [role:sre], message: Swapped?, channels: [pager], timeout: 6m, on_timeout: refused } }
+          - { id: restart, run: { targets: chosen, command: [restart], effect: changes } }
+        """
+}

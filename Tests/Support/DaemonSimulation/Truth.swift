@@ -1,0 +1,58 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// The real state of the nodes and queues, which the daemon sees only through probes and alerts.
+struct Truth {
+    enum Failure: CaseIterable {
+        /// A restart fixes it.
+        case crashed
+        case broken
+        case unreachable
+    }
+
+    private var failures: [NodeName: (kind: Failure, since: Instant)] = [:]
+    /// The queues whose alert fires, with its start.
+    var firing: [String: Instant] = [:]
+    /// The time at which each node or queue last recovered.
+    var endedAt: [String: Instant] = [:]
+    /// Whether the trouble is over.
+    var isCalm = false
+
+    /// Returns whether the node was up.
+    mutating func fail(_ node: NodeName, _ kind: Failure, at moment: Instant) -> Bool {
+        guard self.failures[node] == nil else {
+            return false
+        }
+        self.failures[node] = (kind, moment)
+        return true
+    }
+
+    /// Returns whether the node had failed.
+    mutating func recover(_ node: NodeName, at moment: Instant) -> Bool {
+        guard self.failures.removeValue(forKey: node) != nil else {
+            return false
+        }
+        self.endedAt[node.text] = moment
+        return true
+    }
+
+    func failure(of node: NodeName) -> Failure? { self.failures[node]?.kind }
+
+    func failedSince(_ node: NodeName) -> Instant? { self.failures[node]?.since }
+
+    /// Returns the start of a node's failure or of a queue's alert, if it lasts.
+    func troubledSince(_ subject: String) -> Instant? {
+        self.failedSince(NodeName(subject)) ?? self.firing[subject]
+    }
+
+    func facts(of node: NodeName) -> [String: Fact] {
+        switch self.failure(of: node) {
+        case nil: ["serving": .bool(true), "answered": .bool(true)]
+        case .crashed, .broken: ["serving": .bool(false), "answered": .bool(false)]
+        case .unreachable: ["problem": .string("timed out")]
+        }
+    }
+}
