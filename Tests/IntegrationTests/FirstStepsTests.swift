@@ -105,7 +105,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("chekc", "check"), ("stauts", "runs"), ("inv", "inventory"), ("import", "inventory import"),
+        ("chekc", "check"), ("stauts", "status"), ("inv", "inventory"), ("import", "inventory import"),
         ("inventory scan", "inventory scan-keys"), ("help rnu", "run"), ("mark.yaml", "run mark.yaml"),
     ])
     func `a mistyped command gets one suggestion`(typed: String, meant: String) async throws {

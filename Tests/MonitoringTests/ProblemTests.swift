@@ -105,9 +105,49 @@ import Testing
         #expect(watching.resolved == [watching.launches[0].incident])
     }
 
+    @Test func `a start that nothing will unblock pages as critical, once for all its nodes`() throws {
+        var watching = MonitorFixture([try MonitorFixture.plan(head: "severity: warning")], down: ["n1", "n2", "n3"])
+        watching.wait(.minutes(30))
+        #expect(watching.notices.map(\.severity) == [.critical], "\(watching.notified)")
+    }
+
+    private static func alerting(_ kind: PlanAlert.Kind, freeze: Freeze? = nil) throws -> MonitorFixture {
+        let plan = try PlanFixture.plan(
+            "runbook: heal\ntriggers: [{ \(kind.rawValue): Down }]\nautonomy: automatic\nsteps: [{ id: a, pause: 1s }]"
+        )
+        let alert = Alert(kind: kind, name: "Down", labels: [:], isFiring: true, began: "t")
+        let accepted = AcceptedAlert(number: 1, runbook: "heal", alert: alert, at: Instant(milliseconds: 0))
+        return MonitorFixture([plan], alerts: [accepted], freeze: freeze)
+    }
+
+    @Test func `closing the problem of a waiting webhook drops the webhook`() throws {
+        var watching = try Self.alerting(
+            .webhook,
+            freeze: Freeze(by: "ada", because: "", since: Instant(milliseconds: 0))
+        )
+        watching.wait(.minutes(1))
+        #expect(watching.closeProblem() == nil)
+        watching.send(.thawed(by: "ada", at: watching.now))
+        #expect(watching.launches.isEmpty && watching.machine.openProblems.isEmpty)
+        #expect(watching.answered.map(\.text) == ["closed by ada"] && watching.notices.count == 1)
+    }
+
+    @Test func `a healed alert needs an operator only if its sender still repeats it much later`() throws {
+        var watching = try Self.alerting(.alert)
+        watching.end(1)
+        let alert = try #require(watching.launches.first?.alert?.alert)
+        for state in [ProblemStatus.State.pending, .needsOperator] {
+            watching.wait(.minutes(6))
+            watching.send(.repeated([alert], at: watching.now))
+            #expect(watching.machine.openProblems.map(\.state) == [state])
+        }
+        #expect(watching.notified.map { $0.contains("still fires") } == [true])
+    }
+
     @Test func `a recovery withdraws the request to start`() throws {
         var watching = try Self.healing(autonomy: "approve")
         watching.send(.runWaits("run-1", true, at: watching.now))
+        #expect(watching.machine.openProblems.map(\.state) == [.needsOperator])
         Self.recover(&watching)
         #expect(watching.notes.contains { if case .withdrawn("run-1", _) = $0 { true } else { false } })
         var machine = watching.machine

@@ -135,7 +135,7 @@ import Testing
         await store.close()
         _ = try await Self.post(Self.alert("a", "resolved"), to: service)
         #expect(try await service.logs("run_ended") == "run \(run) ended as cancelled")
-        try await Self.waitForNotice("A notification from the daemon did not reach", in: directory)
+        try await Self.waitForNotice("A notification of run \(run)", in: directory)
         let metrics = try await RawClient.get(port: service.port, "/metrics").text
         #expect(metrics.contains(#"selfheal_notice_failures_total{channel="broken"} 2"#))
         #expect(metrics.contains(#"selfheal_channel_failing{channel="broken"} 1"#))

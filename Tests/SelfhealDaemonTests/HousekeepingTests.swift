@@ -59,7 +59,7 @@ import Testing
         service.change { (try Service.configuration(directory), [try Service.runbook(directory)]) }
         _ = try await service.logs("configuration")
         let lines = service.lines.filter { $0.message.contains("the previous one stays in use") }
-        #expect(lines.map(\.event) == ["configuration_kept"])
+        #expect(lines.map(\.event) == ["configuration_kept", "notice"])
         try await service.stop()
         try FileManager.default.removeItem(atPath: directory)
     }

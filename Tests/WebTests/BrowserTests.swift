@@ -77,7 +77,7 @@ struct BrowserTests {
             try await browser.shows("<img src=x>", in: "#urgent")
             #expect(try await browser.faults() == [])
             try await browser.click(".unfreeze")
-            try await browser.shows("No approval is pending")
+            try await browser.shows("no approval is pending")
 
             try await browser.open("\(site.address)/runbooks/greet")
             try await browser.type(Self.markup, into: "[name='value.who']")

@@ -9,7 +9,7 @@ enum UnknownCommand {
     /// Our commands, by the words that other tools use for them.
     private static let synonyms = [
         "validate": "check", "lint": "check", "exec": "run", "execute": "run", "start": "run", "apply": "run",
-        "status": "runs", "list": "runs", "ls": "runs", "ps": "runs", "history": "runs", "daemon": "serve",
+        "list": "runs", "ls": "runs", "ps": "runs", "history": "runs", "daemon": "serve",
         "server": "serve", "create": "new", "setup": "init", "stop": "cancel", "abort": "cancel", "reject": "deny",
         "acknowledge": "ack",
         "version": "--version", "import": "inventory import", "scan-keys": "inventory scan-keys",

@@ -42,7 +42,11 @@ extension Console {
         }
         let status = try await self.control.status(of: nil, as: principal)
         let problems = status.problems.prefix(Self.listLimit).map(Self.fields)
-        let count = urgent.count + status.problems.count { $0.state == "needs_operator" }
+        let count =
+            urgent.count
+            + status.problems.count { problem in
+                problem.state == "needs_operator" && !urgent.contains { $0.run == problem.run }
+            }
         let fields: Fields = [
             "problems": problems, "isCalm": urgent.isEmpty && problems.isEmpty,
             "isOverview": true, "urgent": urgent.map { Fields($0) }, "active": Self.table(active),
@@ -62,8 +66,9 @@ extension Console {
 
     private static func fields(of problem: ProblemEntry) -> Fields {
         [
-            "id": problem.id, "summary": problem.summary.printable, "detail": problem.detail.printable,
-            "runbook": problem.runbook, "cluster": problem.cluster, "run": problem.run,
+            "id": problem.id, "summary": problem.summary.printable,
+            "detail": problem.detail.isEmpty ? nil : problem.detail.printable,
+            "runbook": problem.source == "run" ? nil : problem.runbook, "cluster": problem.cluster, "run": problem.run,
             "since": Fields.time(problem.since), "isClosable": problem.isClosable,
             "tone": problem.state == "needs_operator" ? "bad" : "busy",
         ]

@@ -95,7 +95,7 @@ extension History {
 
     private func reasonToStayOpen(_ page: Pager.Page, at moment: Instant) -> String? {
         let run = page.run.flatMap(self.run)
-        if let run, run.runbook == "promote", run.hasLeftWork, run.machine.outcome == .succeeded, !run.isClosed {
+        if let run, run.runbook == "promote", run.hasLeftWork, run.machine.outcome == .succeeded, run.closedAt == nil {
             return "no operator has pointed the clients at the new primary"
         }
         // The page of a manual run is about the run. That of a condition over several nodes may follow any of them.
@@ -115,7 +115,8 @@ extension History {
         guard let run = page.run.flatMap(self.run), run.runbook == "restart" || run.runbook == "drain" else {
             return false
         }
-        let needsOperator = run.ended == nil ? !run.machine.awaitsStartApproval : run.hasLeftWork && !run.isClosed
+        let isClosed = run.closedAt.map { $0 + .seconds(5) <= self.now } ?? false
+        let needsOperator = run.ended == nil ? !run.machine.awaitsStartApproval : run.hasLeftWork && !isClosed
         return !needsOperator && page.subjects.allSatisfy(self.hasLongRecovered)
     }
 
@@ -165,7 +166,7 @@ extension History {
             guard problem.key.source == .webhook || problem.key.source == .run && run?.hasLeftWork == true else {
                 continue
             }
-            run?.isClosed = true
+            run?.closedAt = self.now
             self.note("an operator closes \(problem.summary)")
             self.perform(daemon.monitor.close(problem: problem.id, by: "ada", because: "", at: self.now).effects)
         }

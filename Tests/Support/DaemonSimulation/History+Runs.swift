@@ -23,8 +23,8 @@ final class SimulatedRun {
     let subject: String?
     /// The nodes or the queue that it was started for.
     var concerns: [String] = []
-    /// Whether an operator has closed the problem that it left.
-    var isClosed = false
+    /// The time at which an operator closed the problem that it left.
+    var closedAt: Instant?
 
     init(_ binding: RunBinding, alert: Alert?, subject: String?, routes: NoticeRoutes, at moment: Instant) {
         self.machine = RunMachine(binding: binding, digest: "digest")

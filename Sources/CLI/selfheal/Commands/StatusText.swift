@@ -36,7 +36,7 @@ struct StatusText {
                 "\(problem.id)  \(problem.severity), \(self.age(of: problem.since)): \(cluster)"
                 + "\(runbook.map { "\($0): " } ?? "")\(problem.summary.printable)"
             let lead = Self.leads[problem.state] ?? problem.state
-            let close = problem.isClosable && problem.state == "needs_operator" && problem.source != "daemon"
+            let close = problem.isClosable && problem.state == "needs_operator"
             return [head, Self.indent + lead + (problem.detail.isEmpty ? "" : ": \(problem.detail.printable)")]
                 + (close ? ["\(Self.indent)When it is dealt with: selfheal close \(problem.id)"] : [])
         }
@@ -79,7 +79,7 @@ struct StatusText {
             lines.append("Waiting alerts: \(self.report.waitingAlerts)")
         }
         lines += self.report.freezes.map { freeze in
-            "Frozen for \(self.age(of: freeze.since)): \(freeze.cluster.map { "cluster \($0)" } ?? "everything"), by "
+            "\(freeze.cluster.map { "Cluster \($0) is" } ?? "All clusters are") frozen, \(self.age(of: freeze.since)) ago, by "
                 + "\(freeze.by): \(freeze.reason.printable). To lift it: selfheal unfreeze"
                 + (freeze.cluster.map { " --cluster \($0)" } ?? "")
         }
@@ -91,7 +91,7 @@ struct StatusText {
     }
 
     private func age(of moment: Int64) -> String {
-        Milliseconds(max(0, self.report.at - moment) / 1_000 * 1_000).rounded
+        Milliseconds(max(1_000, self.report.at - moment) / 1_000 * 1_000).rounded
     }
 
     /// Breaks a line between words, and indents its continuation.

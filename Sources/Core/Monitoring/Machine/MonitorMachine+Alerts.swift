@@ -278,7 +278,9 @@ extension MonitorMachine {
         let (runbook, key) = (self.runbooks[self.position(of: name)], self.problem(of: waiting))
         let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(waiting), at: self.now)
         if self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil) {
-            self.problems.report(key, runbook.plan.severity, "'\(name)' is delayed: \(reason)")
+            let isOutage =
+                self.problems.open[key].map { $0.obstacle?.kind == .blocked && self.hasDownNode($0) } ?? false
+            self.problems.report(key, isOutage ? .critical : runbook.plan.severity, "'\(name)' is delayed: \(reason)")
         }
         self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))
     }

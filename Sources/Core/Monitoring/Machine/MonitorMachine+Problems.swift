@@ -3,9 +3,9 @@
 
 import RunCore
 import RunPlan
-package import RunVocabulary
+import RunVocabulary
 
-/// Connects the problem machine: the daemon's own problems, the checks that are due, and the operators' view.
+/// Connects the problem machine: its restored state, the checks that are due, and the daemon's own problems.
 extension MonitorMachine {
     /// The incidents under which the engine pages when it freezes everything.
     private static let freezeIncidents = ["history-loss", "inventory-loss", "takeover"]
@@ -157,83 +157,5 @@ extension MonitorMachine {
             self.problems.notify(MonitorNotice(severity: .info, runbook: nil, message: message, incident: name))
             self.clear(name, message)
         }
-    }
-
-    // MARK: Operators
-
-    /// The open problems, without the nodes that another problem accounts for.
-    package var openProblems: [ProblemStatus] {
-        guard !self.problems.open.isEmpty else {
-            return []
-        }
-        let coverage = self.coverage
-        let waiting = Set(self.runs.lazy.filter { $0.ended == nil && $0.isWaiting }.map(\.run))
-        return self.problems.open.values.compactMap { problem in
-            self.progress(of: problem, coverage, waiting).map { state, detail in
-                ProblemStatus(
-                    id: self.problems.id(of: problem.key),
-                    key: problem.key,
-                    severity: problem.severity,
-                    since: problem.since,
-                    summary: problem.summary,
-                    nodes: problem.nodes,
-                    state: state,
-                    detail: detail,
-                    run: problem.runs.last ?? problem.endedRuns.last?.run,
-                    isClosable: problem.runs.isEmpty && problem.key.source != .node && problem.key.source != .trigger
-                )
-            }
-        }
-        .sorted { ($0.severity.rank, $0.since, $0.id) < ($1.severity.rank, $1.since, $1.id) }
-    }
-
-    /// Returns what is being done about a problem, or `nil` if it is not listed.
-    private func progress(
-        of problem: Problem,
-        _ coverage: Coverage,
-        _ waiting: Set<RunID>
-    ) -> (ProblemStatus.State, String)? {
-        if problem.key.source == .freeze || problem.key.source == .run && problem.obstacle == nil {
-            return nil
-        }
-        if let run = problem.runs.last {
-            let state = waiting.contains(run) ? "waits for an operator or a lock" : "is in progress"
-            let remark = problem.resolution == nil ? "" : ", although the cause is over"
-            // A schedule that runs on time is not a problem.
-            return problem.key.source == .schedule ? nil : (.running, "run \(run) \(state)\(remark)")
-        }
-        if problem.key.source == .node, problem.obstacle?.kind != .flapping {
-            switch self.cover(of: NodeName(problem.key.subject), coverage) {
-            case .problem: return nil
-            case .run(let run): return (.running, "run \(run) has changed the node and is in progress")
-            case .maintenance(let text): return (.delayed, text)
-            case .pendingTrigger(let runbook, let until):
-                return (.pending, "the trigger of '\(runbook)' fires in \(until.elapsed(since: self.now).rounded)")
-            case nil: break
-            }
-        }
-        if let obstacle = problem.obstacle {
-            return (obstacle.kind == .delayed ? .delayed : .needsOperator, obstacle.text)
-        }
-        if let last = problem.endedRuns.last, problem.checkAt != nil {
-            return (.pending, "run \(last.run) ended as \(last.outcome.rawValue); waiting to see the recovery")
-        }
-        let left = problem.checkAt?.elapsed(since: self.now).rounded
-        return (.pending, left.map { "it is reported in \($0) unless it recovers" } ?? "a run is starting")
-    }
-
-    /// Closes a problem for an operator, or returns the reason that it stays open.
-    package mutating func close(
-        problem id: String,
-        by person: PersonName,
-        because reason: String,
-        at moment: Instant
-    ) -> (refusal: String?, effects: [MonitorEffect]) {
-        guard let key = self.problems.open.keys.first(where: { self.problems.id(of: $0) == id }) else {
-            return ("it is already closed", [])
-        }
-        self.problems.now = max(self.now, moment)
-        let refusal = self.problems.close(key, by: person, because: reason)
-        return (refusal, self.handle(.clockReached(at: moment)))
     }
 }

@@ -35,7 +35,7 @@ extension MonitorMachine {
             self.runbooks[index].started(run, for: firing.name, about: firing.subject, at: self.now)
             let key = self.problem(of: firing, of: runbook)
             if let known = self.runs.last(where: { $0.run == run }), let end = known.ended {
-                self.problems.remember(run, known.outcome ?? .failed, at: end, hasActed: known.hasActed, in: key)
+                self.problems.remember(run, known.outcome ?? .failed, at: end, known.remarks, in: key)
             } else {
                 self.problems.attach(run, to: key, attempt: nil)
             }
@@ -59,8 +59,11 @@ extension MonitorMachine {
         }
         let summary = self.summary(of: firing, of: runbook) ?? problem.summary
         let message = "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(summary)"
-        self.problems.report(key, runbook.plan.severity, message)
-        self.problems.named[problem.incident] = runbook.scope.filter { self.health(of: $0) == .down }
+        let isOutage = problem.obstacle?.kind == .blocked && self.hasDownNode(problem)
+        self.problems.report(key, isOutage ? .critical : runbook.plan.severity, message)
+        self.problems.named[problem.incident, default: [:]][problem.obstacle?.kind ?? .delayed] = runbook.scope.filter {
+            self.health(of: $0) == .down
+        }
     }
 
     /// Records that a problem gets no run, and notifies operators.

@@ -34,6 +34,10 @@ extension MonitorMachine {
         return key
     }
 
+    func hasDownNode(_ problem: Problem) -> Bool {
+        problem.nodes.contains { self.health(of: $0) == .down }
+    }
+
     private func isFailing(_ node: NodeName) -> Bool {
         self.health(of: node).map { $0 != .up } ?? false
     }
@@ -116,11 +120,15 @@ extension MonitorMachine {
             ?? "its trigger has not been seen to clear"
         let text = "\(ending), but \(state)"
         let outlook = "will not start again until the trigger has cleared"
-        self.problems.obstruct(problem.key, .unfixed, "run \(last.run) \(text)")
+        self.problems.obstruct(
+            problem.key,
+            .unfixed,
+            "run \(last.run) \(ending), and the trigger has not cleared; see 'selfheal show \(last.run)'"
+        )
         self.problems.report(
             problem.key,
             .critical,
-            "Run \(last.run) of '\(runbook.name)' \(text). \(self.troubles(of: runbook))The runbook \(outlook)."
+            "Run \(last.run) of '\(runbook.name)' \(text). \(self.troubles(of: runbook))The runbook \(outlook). For details: selfheal show \(last.run)"
         )
         guard firing != nil else {
             return

@@ -34,6 +34,10 @@ package struct RunMessages: Sendable {
         to changes: inout OutboxChanges
     ) {
         let (run, moment) = (self.binding.run, event.moment)
+        if case .resumed = event {
+            // The earlier effects are not repeated, so a cancellation must not resolve the pages.
+            self.remarks.hasActed = true
+        }
         if var failure {
             (failure.incident, failure.run) = (self.incident, run)
             changes.added += self.routes.rows(of: failure, at: moment, cluster: self.binding.inventory.home)

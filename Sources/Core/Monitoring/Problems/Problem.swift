@@ -119,6 +119,8 @@ package struct Problem: Hashable, Sendable, Codable {
         var outcome: RunOutcome
         var at: Instant
         var hasActed: Bool
+        /// Whether it did its job and asked for nothing.
+        var isUnremarkable: Bool
 
         /// Whether it may have left a change half done.
         var hasFailedHalfway: Bool { self.hasActed && (self.outcome == .failed || self.outcome == .escalated) }
@@ -128,6 +130,7 @@ package struct Problem: Hashable, Sendable, Codable {
             case outcome = "outcome"
             case at = "at"
             case hasActed = "has_acted"
+            case isUnremarkable = "is_unremarkable"
         }
     }
 
@@ -185,6 +188,7 @@ package struct Problem: Hashable, Sendable, Codable {
         case obstacle = "obstacle"
         case unsent = "unsent"
         case checkAt = "check_at"
+        case wasCovered = "was_covered"
         case resolution = "resolution"
     }
 }

@@ -11,14 +11,15 @@ extension ProblemMachine {
     /// The maximum length of a stored text.
     private static let textLimit = 2_000
 
-    /// Records why no run is working on a problem; a wait keeps its start and its notification when its reason changes.
+    /// Records why no run is working on a problem; a wait is reported again only if it loses its known end.
     mutating func obstruct(_ key: Problem.Key, _ kind: Problem.Obstacle.Kind, _ text: String) {
         let earlier = self.open[key]?.obstacle.flatMap { $0.kind.isWait && kind.isWait ? $0 : nil }
+        let hasWorsened = earlier?.kind == .delayed && kind == .blocked
         self.open[key]?.obstacle = Problem.Obstacle(
             kind: kind,
             text: String(text.prefix(Self.textLimit)),
             since: earlier?.since ?? self.now,
-            reportedAt: earlier?.reportedAt
+            reportedAt: hasWorsened ? nil : earlier?.reportedAt
         )
     }
 
@@ -43,7 +44,9 @@ extension ProblemMachine {
             self.wake(at: obstacle.since + self.delay)
             return false
         }
-        guard !problem.nodes.isEmpty, self.named[problem.incident]?.isSuperset(of: problem.nodes) ?? false else {
+        guard !problem.nodes.isEmpty,
+            self.named[problem.incident]?[obstacle.kind]?.isSuperset(of: problem.nodes) ?? false
+        else {
             return true
         }
         self.open[key]?.obstacle?.reportedAt = self.now

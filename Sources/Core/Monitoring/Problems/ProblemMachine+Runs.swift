@@ -44,7 +44,7 @@ extension ProblemMachine {
     /// Tracks a run that belongs to no other problem.
     mutating func track(_ run: RunID, of runbook: String, incident: String, attempt: String?) {
         let key = Self.key(ofRun: run, of: runbook)
-        self.observe(key, .critical, "run \(run) of '\(runbook)' has left work", incident: incident)
+        self.observe(key, .critical, "run \(run) of '\(runbook)' needs a follow-up", incident: incident)
         self.open[key]?.resolution = "the run has ended"
         self.attach(run, to: key, attempt: attempt)
     }
@@ -65,7 +65,7 @@ extension ProblemMachine {
         self.storing = keys.isEmpty ? self.storing : .now
         for key in keys {
             self.open[key]?.runs.removeAll { $0 == run }
-            self.remember(run, outcome ?? .failed, at: self.now, hasActed: remarks.hasActed, in: key)
+            self.remember(run, outcome ?? .failed, at: self.now, remarks, in: key)
         }
         guard let first = keys.first.flatMap({ self.open[$0] }) else {
             return
@@ -84,11 +84,23 @@ extension ProblemMachine {
     }
 
     /// Plans the check of whether an ended run has fixed a problem.
-    mutating func remember(_ run: RunID, _ outcome: RunOutcome, at end: Instant, hasActed: Bool, in key: Problem.Key) {
+    mutating func remember(
+        _ run: RunID,
+        _ outcome: RunOutcome,
+        at end: Instant,
+        _ remarks: RunRemarks,
+        in key: Problem.Key
+    ) {
         guard let known = self.open[key]?.endedRuns, !known.contains(where: { $0.run == run }) else {
             return
         }
-        let ended = Problem.EndedRun(run: run, outcome: outcome, at: end, hasActed: hasActed)
+        let ended = Problem.EndedRun(
+            run: run,
+            outcome: outcome,
+            at: end,
+            hasActed: remarks.hasActed,
+            isUnremarkable: remarks.isUnremarkable(outcome)
+        )
         self.open[key]?.endedRuns = known.suffix(Self.endedRunLimit - 1) + [ended]
         self.check(key, at: self.now + self.settleTime)
     }
@@ -130,7 +142,7 @@ extension ProblemMachine {
         self.observe(
             key,
             .critical,
-            "run \(run) of '\(cause.key.runbook ?? "")' has left work",
+            "run \(run) of '\(cause.key.runbook ?? "")' needs a follow-up",
             incident: cause.incident
         )
         self.obstruct(key, kind, text)

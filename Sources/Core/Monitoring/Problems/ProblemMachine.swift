@@ -44,8 +44,8 @@ struct ProblemMachine: Hashable, Sendable {
     var unsent: Set<Problem.Key> = []
     /// The earliest time at which the rate limit is asked again.
     var retryAt: Instant?
-    /// The nodes that the latest notice of a wait has named, by incident.
-    var named: [String: Set<NodeName>] = [:]
+    /// The nodes that the latest notice of each kind of wait has named, by incident.
+    var named: [String: [Problem.Obstacle.Kind: Set<NodeName>]] = [:]
     var update = ProblemUpdate()
     var storing = Urgency.none
     /// The runs whose problems are all over, with the observation; the monitor takes them.
