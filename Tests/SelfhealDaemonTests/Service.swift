@@ -90,6 +90,7 @@ final class Service: Sendable {
               brake: { ask_after: 1000, refuse_after: 1000 }
               limit: { runs: 1000 }
               concurrent_runs: 100
+              report_after: 1h
               \(watch)
             """
         let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)
