@@ -23,6 +23,12 @@ import Testing
         #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site())) == [])
     }
 
+    /// Crashes between a decision and its write, reloads during an outage, and alerts that queue behind others.
+    @Test(arguments: [694, 1_810, 16_513, 43_276, 45_929, 49_461, 49_762] as [UInt64])
+    func `rare histories keep the invariants too`(seed: UInt64) throws {
+        #expect(Array(Self.violations(seed..<seed + 1, try Site())) == [])
+    }
+
     @Test(arguments: [
         (History.Fault.resolvesWhenRunSucceeds, "is resolved, but"),
         (.keepsObsoleteRequests, "a page is repeated"),

@@ -22,7 +22,7 @@ struct MonitorFixture {
     private(set) var resolved: [String] = []
     private(set) var endedEscalations: [RunID] = []
     /// The stored problems.
-    private(set) var problems: [Problem] = []
+    private(set) var problems: ProblemSnapshot?
     private(set) var notes: [MonitorLogEvent] = []
     private(set) var decided: [Decision] = []
     private(set) var healthChecks: [(node: NodeName, at: Instant)] = []
@@ -91,7 +91,7 @@ struct MonitorFixture {
         down: [NodeName] = [],
         memory: [String: ConditionSnapshot] = [:],
         answers: [NodeName: [String: Fact]] = [:],
-        problems: [Problem] = [],
+        problems: ProblemSnapshot? = nil,
         at moment: Instant = Instant(milliseconds: 0)
     ) {
         let inventory = given ?? Self.inventory(nodes: count)
@@ -185,7 +185,7 @@ struct MonitorFixture {
                 self.notices += update.notices
                 self.resolved += update.resolutions.map(\.incident)
                 self.endedEscalations += update.endedEscalations
-                self.problems = update.problems ?? self.problems
+                self.problems = update.snapshot ?? self.problems
             case .note(let note): self.notes.append(note)
             case .decided(let decision): self.decided.append(decision)
             }

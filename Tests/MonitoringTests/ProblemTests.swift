@@ -40,7 +40,7 @@ import Testing
         #expect(watching.closeProblem()?.contains("still observes it") == true)
         watching.answer(Self.up, from: "n2")
         watching.wait(.seconds(30))
-        #expect(watching.resolved == [page.incident] && watching.problems.isEmpty)
+        #expect(watching.resolved == [page.incident] && watching.problems?.problems == [])
     }
 
     @Test func `a later failure pages separately, also under a condition that is still true`() throws {
@@ -160,7 +160,7 @@ import Testing
     func `the next daemon continues a problem without paging again`(hasRecovered: Bool) throws {
         var first = MonitorFixture([], down: ["n1"])
         first.wait(.minutes(2))
-        let stored: [Problem] = try JSONDecoding.decode(from: JSONEncoding.encode(first.problems))
+        let stored: ProblemSnapshot = try JSONDecoding.decode(from: JSONEncoding.encode(try #require(first.problems)))
         var next = MonitorFixture([], down: hasRecovered ? [] : ["n1"], problems: stored, at: first.now)
         next.wait(.minutes(10))
         #expect(next.notices.allSatisfy { $0.severity == .info })

@@ -156,10 +156,10 @@ import Testing
         for case .record(let update) in events.flatMap({ monitor.handle($0) }) {
             var changes = OutboxChanges()
             engine.noticeRoutes.add(update, at: now, to: &changes)
-            try await engine.store(update.problems, with: changes, in: .main)
-            stored.append(try await engine.problems(in: .main).count)
+            try await engine.store(update.snapshot, with: changes, in: .main)
+            stored.append(try await engine.problems(in: .main)?.problems.count ?? -1)
         }
-        #expect(stored == [1, 0])
+        #expect(stored == [0, 1, 0])
         await engine.finishDeliveries(within: .minutes(5))
         let sent = await Self.take(3, from: attempts).map(\.row)
         #expect(sent.filter { $0.channel == "app" }.map(\.message.kind) == [.message, .resolved])

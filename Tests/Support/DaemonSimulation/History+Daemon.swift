@@ -14,7 +14,7 @@ final class SimulatedProcess {
     var alarm: Instant?
     var deliveryAlarm: Instant?
     /// The update that is being written.
-    var unwritten: (problems: [Problem]?, changes: OutboxChanges)?
+    var unwritten: (problems: ProblemSnapshot?, changes: OutboxChanges)?
     var manualRuns: [RunID: RunBinding] = [:]
 
     init(_ monitor: MonitorMachine, at moment: Instant) {
@@ -33,7 +33,9 @@ extension History {
 
     mutating func startDaemon() {
         self.note("the daemon starts")
-        let stored: [Problem]? = try? JSONDecoding.decode(from: JSONEncoding.encode(self.storedProblems))
+        let stored: ProblemSnapshot? = self.storedProblems.flatMap {
+            try? JSONDecoding.decode(from: JSONEncoding.encode($0))
+        }
         var monitor = MonitorMachine(
             settings: Site.settings,
             inventory: self.site.inventory,
@@ -42,7 +44,7 @@ extension History {
             freeze: self.freeze,
             alerts: self.alerts.filter { !$0.isAnswered }.map(\.accepted),
             watchedUntil: self.stoppedAt,
-            problems: self.fault == .forgetsProblemsAtRestart ? [] : stored ?? []
+            problems: self.fault == .forgetsProblemsAtRestart ? nil : stored
         )
         monitor.inherit(self.storedConditions, at: self.now)
         self.processCount += 1
@@ -99,6 +101,7 @@ extension History {
             for index in known {
                 self.alerts[index].isAnswered = true
             }
+            self.schedule(.awaitAnswer(queue: queue, since: since, process: self.processCount), after: .seconds(3))
             return self.tell(.resolved([alert], at: self.now))
         }
         self.schedule(.send(queue: queue, since: since), after: .minutes(4))
@@ -167,7 +170,7 @@ extension History {
         }
         var changes = daemon.unwritten?.changes ?? OutboxChanges()
         self.site.routes.add(update, at: self.now, to: &changes)
-        daemon.unwritten = (update.problems ?? daemon.unwritten?.problems, changes)
+        daemon.unwritten = (update.snapshot ?? daemon.unwritten?.problems, changes)
         // A crash is most telling between a decision and its write.
         if !self.truth.isCalm, self.chance(1) {
             self.schedule(.crash(for: .seconds(5)), after: self.span(upTo: .seconds(2)))

@@ -26,6 +26,8 @@ package struct History {
         case endAlert(queue: String, since: Instant)
         /// The alert's sender repeats its state until the daemon has it.
         case send(queue: String, since: Instant)
+        /// The sender repeats a recovery if the daemon crashed before it answered.
+        case awaitAnswer(queue: String, since: Instant, process: Int)
         case webhook
         case maintain
         case freeze(for: Milliseconds)
@@ -60,7 +62,7 @@ package struct History {
     var truth = Truth()
     var pager = Pager()
     package internal(set) var violation: String?
-    /// What happened, if it is recorded.
+    /// The events so far, if they are recorded.
     package private(set) var trace: [String]?
     private var random: UInt64
     /// The events to come, the next one last.
@@ -71,7 +73,7 @@ package struct History {
     var outbox = SimulatedOutbox()
     var runs: [SimulatedRun] = []
     var alerts: [(accepted: AcceptedAlert, isAnswered: Bool)] = []
-    var storedProblems: [Problem] = []
+    var storedProblems: ProblemSnapshot?
     var storedConditions: [String: ConditionSnapshot] = [:]
     var freeze: Freeze?
 
@@ -155,6 +157,10 @@ package struct History {
             }
         case .endAlert(let queue, let since): if self.truth.firing[queue] == since { self.endAlert(queue) }
         case .send(let queue, let since): self.sendAlert(for: queue, since: since)
+        case .awaitAnswer(let queue, let since, let process):
+            if self.daemon == nil || process != self.processCount {
+                self.sendAlert(for: queue, since: since)
+            }
         case .webhook: self.sendWebhook()
         case .maintain: self.requestMaintenance()
         case .freeze(let span):

@@ -100,6 +100,11 @@ struct AlertQueue: Hashable, Sendable {
         self.lines.compactMap { $0.value.count > count ? $0.key : nil }
     }
 
+    /// Returns the alerts with a higher number, oldest first.
+    func waiting(for runbook: String, after number: Int64) -> [Waiting] {
+        (self.lines[runbook] ?? []).reversed().prefix { $0.accepted.number > number }.reversed()
+    }
+
     /// Returns the arrival time of the oldest waiting alert.
     func oldestArrival(for runbook: String) -> Instant? {
         self.lines[runbook]?.first?.accepted.at

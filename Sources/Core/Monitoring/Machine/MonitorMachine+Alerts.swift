@@ -192,6 +192,7 @@ extension MonitorMachine {
             if case .hold(let why, let until, let onlySubject) = verdict {
                 self.hold(waiting, because: why, until: until)
                 guard onlySubject else {
+                    self.reportAlerts(behind: waiting, because: why)
                     self.alertHoldUntil[name] = until
                     return true
                 }
@@ -283,6 +284,25 @@ extension MonitorMachine {
             self.problems.report(key, isOutage ? .critical : runbook.plan.severity, "'\(name)' is delayed: \(reason)")
         }
         self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))
+    }
+
+    /// Opens the problems of the alerts that are queued behind one whose wait has been reported.
+    private mutating func reportAlerts(behind first: AlertQueue.Waiting, because why: String) {
+        let name = first.accepted.runbook
+        guard let head = self.problems.open[Problem.Key(of: first.accepted.alert, for: name)], head.isReported else {
+            return
+        }
+        for waiting in self.alerts.waiting(for: name, after: self.lastQueuedAlert[name] ?? -1) {
+            self.lastQueuedAlert[name] = waiting.accepted.number
+            let key = Problem.Key(of: waiting.accepted.alert, for: name)
+            if self.problems.open[key] == nil, waiting.inhibitableUntil == nil,
+                self.problems.keys[key.source]?.count ?? 0 < Self.alertProblemLimit
+            {
+                _ = self.problem(of: waiting)
+                self.problems.obstruct(key, .delayed, "it waits behind earlier alerts")
+                self.problems.report(key, head.severity, "'\(name)' is delayed: \(self.reason(waiting)); \(why)")
+            }
+        }
     }
 
     /// Applies a verdict, and returns whether it requested a start.

@@ -110,6 +110,9 @@ extension MonitorMachine {
         {
             return "the trigger of '\(blind.name)' cannot be evaluated for a node that does not answer"
         }
+        if let spent = runbooks.first(where: { $0.holding.contains { $0.subject == nil } }) {
+            return "the trigger of '\(spent.name)' has already fired, and fires again only after it has cleared"
+        }
         let names = runbooks.prefix(5).map { "'\($0.name)'" }.joined(separator: ", ")
         return "no trigger of \(names) has fired for \(nodes.count == 1 ? "it" : "them"); see 'selfheal why'"
     }
@@ -140,7 +143,7 @@ extension MonitorMachine {
                 }
                 let hasRun = !problem.runs.isEmpty || self.problems.starting.contains(key) || problem.checkAt != nil
                 if hasRun || problem.isReported || queued.contains(key) {
-                    coverage.explained.formUnion(problem.nodes)
+                    coverage.explained.formUnion(Set(problem.nodes).subtracting(problem.recoveredNodes))
                 }
             }
         }

@@ -12,11 +12,18 @@ extension MonitorMachine {
     /// The minimum time between two searches for due problems.
     private static let checkPause = Milliseconds.seconds(1)
 
-    /// Continues the problems of a previous daemon, and gives one to each unfinished run that has none.
+    /// Continues the problems of a previous daemon, and gives one to each run that it could not store.
     mutating func beginProblems() {
-        self.problems.restore(self.storedProblems)
-        self.storedProblems = []
-        for run in self.runs where run.ended == nil && self.problems.owners[run.run] == nil {
+        let stored = self.storedProblems.take()
+        self.problems.restore(stored?.problems ?? [])
+        self.problems.recentRuns = self.runs.filter { self.now <= $0.began + ProblemSnapshot.margin }
+            .map { ProblemMachine.RecentRun(run: $0.run, began: $0.began) }
+        // A first snapshot tells the next daemon from when on it must look for runs.
+        self.problems.storing = .now
+        for run in self.runs
+        where self.problems.owners[run.run] == nil
+            && (run.ended == nil || stored?.lacks(run, watchedUntil: self.watchedUntil) == true)
+        {
             let key =
                 run.alert.map { Problem.Key(of: $0, for: run.runbook) }
                 ?? Problem.Key(.trigger, runbook: run.runbook, run.subject ?? "")

@@ -48,6 +48,7 @@ extension MonitorMachine {
 
     mutating func remember(_ run: KnownRun) {
         self.runs.append(run)
+        self.problems.recentRuns.append(ProblemMachine.RecentRun(run: run.run, began: run.began))
         if self.runs.count > Self.runLimit, let oldest = self.runs.firstIndex(where: { $0.ended != nil }) {
             self.runs.remove(at: oldest)
         }

@@ -19,7 +19,7 @@ extension MonitorMachine {
 
     mutating func problem(of firing: WatchedRunbook.Firing, of runbook: WatchedRunbook) -> Problem.Key {
         let key = runbook.key(of: firing.subject)
-        guard self.problems.open[key].map({ $0.resolution != nil || $0.nodes.isEmpty }) ?? true else {
+        guard self.problems.open[key].map({ $0.resolution != nil || $0.firingSince != firing.since }) ?? true else {
             return key
         }
         let named = firing.parameters.values.map { NodeName($0.text) }.filter(runbook.scope.contains).sorted()
@@ -31,6 +31,8 @@ extension MonitorMachine {
         let incident = self.incident(ofNodes: nodes, failedSince: named.isEmpty ? firing.since : nil)
         self.problems.observe(key, runbook.plan.severity, summary, since: firing.since, incident: incident)
         self.problems.open[key]?.nodes = nodes
+        self.problems.open[key]?.recoveredNodes = []
+        self.problems.open[key]?.firingSince = firing.since
         return key
     }
 
@@ -64,9 +66,21 @@ extension MonitorMachine {
             guard let problem = self.problems.open[key], problem.resolution == nil else {
                 continue
             }
+            let recovered = problem.nodes.filter(self.hasRecovered)
+            let haveRecovered = !recovered.isEmpty && recovered.count == problem.nodes.count
+            let recovery = "\(problem.nodes.abbreviatedList) \(problem.nodes.count == 1 ? "has" : "have") recovered"
+            if !recovered.isEmpty {
+                self.problems.open[key]?.recoveredNodes = Set(recovered + problem.recoveredNodes).sorted()
+            }
             guard let runbook = self.runbooks.first(where: { $0.name == key.runbook }), !runbook.plan.triggers.isEmpty
             else {
-                self.problems.resolve(key, "'\(key.runbook ?? "")' no longer watches a condition")
+                let removal = "'\(key.runbook ?? "")' no longer watches a condition"
+                if haveRecovered || problem.nodes.isEmpty || key.subject == Self.unknownSubject {
+                    self.problems.resolve(key, haveRecovered ? recovery : removal)
+                } else if problem.runs.isEmpty, problem.obstacle?.text != removal {
+                    self.problems.open[key]?.checkAt = nil
+                    self.problems.obstruct(key, .unhandled, removal)
+                }
                 continue
             }
             let subject = key.subject.isEmpty ? nil : key.subject
@@ -82,8 +96,6 @@ extension MonitorMachine {
                 }
                 continue
             }
-            let haveRecovered = !problem.nodes.isEmpty && problem.nodes.allSatisfy(self.hasRecovered)
-            let recovery = "\(problem.nodes.abbreviatedList) \(problem.nodes.count == 1 ? "has" : "have") recovered"
             if let observation = runbook.end(of: subject) {
                 self.problems.resolve(key, haveRecovered ? recovery : observation)
             } else if haveRecovered, runbook.idleKind == .unknown,

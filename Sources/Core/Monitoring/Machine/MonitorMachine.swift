@@ -30,7 +30,7 @@ package struct MonitorMachine: Hashable, Sendable {
     /// The occurrence counts of alerts that must occur several times, by runbook.
     var occurrences: [String: OccurrenceCounter] = [:]
     private(set) var timetable: CronTriggers
-    private let watchedUntil: Instant?
+    let watchedUntil: Instant?
     private(set) var flaps = FlapDetector()
     private var rounds: ProbeRoundCounter
     private var heartbeatAt: Instant?
@@ -45,13 +45,15 @@ package struct MonitorMachine: Hashable, Sendable {
     /// The earliest time at which the problems of conditions are reviewed again.
     var triggerReviewAt = Instant(milliseconds: 0)
     /// The problems of the previous daemon, until the first event.
-    var storedProblems: [Problem]
+    var storedProblems: ProblemSnapshot?
     /// The name of its cluster, if the daemon has several.
     package var label: String?
     /// The time at which each deferred runbook is reevaluated.
     var holdUntil: [String: Instant] = [:]
     /// The time at which each runbook's deferred alerts are reevaluated.
     var alertHoldUntil: [String: Instant] = [:]
+    /// The number of each runbook's latest alert that was reported to wait behind others.
+    var lastQueuedAlert: [String: Int64] = [:]
     /// The requested starts that have no reply yet.
     var starting: [Start: Beginning] = [:]
     var runs: [KnownRun]
@@ -112,7 +114,7 @@ package struct MonitorMachine: Hashable, Sendable {
         answered: [AcceptedAlert] = [],
         zones: [String: ZoneRules] = [:],
         watchedUntil: Instant? = nil,
-        problems: [Problem] = []
+        problems: ProblemSnapshot? = nil
     ) {
         self.storedProblems = problems
         self.settings = settings

@@ -4,7 +4,7 @@
 import RunPlan
 package import RunVocabulary
 
-/// Something that is wrong. A run is an attempt to fix it.
+/// Something that is wrong, which runs attempt to fix.
 package struct Problem: Hashable, Sendable, Codable {
     package enum Source: String, Hashable, Sendable, Codable {
         /// A node is down, unreachable or flapping.
@@ -142,6 +142,10 @@ package struct Problem: Hashable, Sendable, Codable {
     var summary: String
     /// The nodes whose failure it explains.
     var nodes: [NodeName] = []
+    /// Those of `nodes` that have been up since, so that a new failure needs its own report.
+    var recoveredNodes: [NodeName] = []
+    /// The start of the latest firing of its condition.
+    var firingSince: Instant?
     /// The unfinished runs.
     package internal(set) var runs: [RunID] = []
     /// The latest ended runs, newest last.
@@ -181,6 +185,8 @@ package struct Problem: Hashable, Sendable, Codable {
         case severity = "severity"
         case summary = "summary"
         case nodes = "nodes"
+        case recoveredNodes = "recovered_nodes"
+        case firingSince = "firing_since"
         case runs = "runs"
         case endedRuns = "ended_runs"
         case attempt = "attempt"
@@ -200,8 +206,8 @@ package struct ProblemUpdate: Hashable, Sendable {
         package let text: String
     }
 
-    /// The problems to store, the most important first, or `nil` to keep the stored ones.
-    package var problems: [Problem]?
+    /// The problems to store, or `nil` to keep the stored ones.
+    package var snapshot: ProblemSnapshot?
     package var notices: [MonitorNotice] = []
     /// The notices over the rate limit; a summary lists the critical ones.
     package var suppressed: [MonitorNotice] = []
@@ -211,7 +217,7 @@ package struct ProblemUpdate: Hashable, Sendable {
     package var endedEscalations: [RunID] = []
 
     var isEmpty: Bool {
-        self.problems == nil && self.notices.isEmpty && self.suppressed.isEmpty && self.resolutions.isEmpty
+        self.snapshot == nil && self.notices.isEmpty && self.suppressed.isEmpty && self.resolutions.isEmpty
             && self.endedEscalations.isEmpty
     }
 }

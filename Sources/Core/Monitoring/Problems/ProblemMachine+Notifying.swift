@@ -155,7 +155,9 @@ extension ProblemMachine {
             self.storing == .now || self.storing == .nextTick && (isTick || !self.update.isEmpty)
         if mustStore {
             self.storing = .none
-            self.update.problems = self.stored
+            self.recentRuns.removeAll { $0.began + ProblemSnapshot.margin < self.now }
+            let runs = self.recentRuns.map(\.run)
+            self.update.snapshot = ProblemSnapshot(problems: self.stored, at: self.now, recentRuns: runs)
         }
         guard !self.update.isEmpty else {
             return nil

@@ -29,6 +29,8 @@ struct ProblemMachine: Hashable, Sendable {
     private(set) var keys: [Problem.Source: Set<Problem.Key>] = [:]
     /// The problems of each unfinished run.
     var owners: [RunID: [Problem.Key]] = [:]
+    /// The runs that have begun recently, oldest first.
+    var recentRuns: [RecentRun] = []
     /// The problems for which a run was requested but has not begun; they stay open for it.
     var starting: Set<Problem.Key> = []
     private var incidentSizes: [String: Int] = [:]
@@ -56,6 +58,11 @@ struct ProblemMachine: Hashable, Sendable {
         case none
         case nextTick
         case now
+    }
+
+    struct RecentRun: Hashable, Sendable {
+        let run: RunID
+        let began: Instant
     }
 
     private struct Incident: Hashable, Sendable {
@@ -190,7 +197,9 @@ struct ProblemMachine: Hashable, Sendable {
             (ended.outcome == .failed || ended.outcome == .escalated)
                 && self.open[Self.key(ofRun: ended.run, of: key.runbook)] == nil
         }.map(\.run)
-        self.storing = max(self.storing, self.usedIncidents.contains(problem.incident) ? .nextTick : .none)
+        // The next daemon probes the nodes again, but no sender repeats a recovery.
+        let urgency: Urgency = key.source == .node || key.source == .trigger ? .nextTick : .now
+        self.storing = max(self.storing, self.usedIncidents.contains(problem.incident) ? urgency : .none)
         let size = self.incidentSizes[problem.incident, default: 1] - 1
         self.incidentSizes[problem.incident] = size == 0 ? nil : size
         if size == 0 {

@@ -22,7 +22,7 @@ package struct ProblemStatus: Hashable, Sendable {
     package let summary: String
     package let nodes: [NodeName]
     package let state: State
-    /// What is being done about it, or why nothing is.
+    /// The work in progress, or the reason that there is none.
     package let detail: String
     /// The unfinished run that works on it, or else the latest one.
     package let run: RunID?

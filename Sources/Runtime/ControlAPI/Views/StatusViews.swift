@@ -66,7 +66,7 @@ package struct ProblemEntry: Hashable, Sendable, Codable {
     package var nodes: [String]
     /// `pending`, `running`, `delayed` or `needs_operator`.
     package var state: String
-    /// What is being done about it, or why nothing is.
+    /// The work in progress, or the reason that there is none.
     package var detail: String
     /// The run that works on it, or else the latest one.
     package var run: String?

@@ -36,6 +36,12 @@ extension ClusterMonitor: AttachedMonitor {
         return refusal
     }
 
+    /// Waits until the problems are stored as the events so far have left them.
+    func flushProblems() async {
+        _ = await self.request(orIfStopped: nil) { .barrier($0) }
+        await self.problemWriter.flush()
+    }
+
     func connectivityProblem() async -> String? {
         await self.health.connectivityProblem()
     }

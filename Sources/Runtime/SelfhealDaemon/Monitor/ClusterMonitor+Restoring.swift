@@ -17,16 +17,17 @@ extension ClusterMonitor {
         let plans = self.current.watched.map(\.plan)
         let problems = try await self.engine.problems(in: scope)
         let runs = try await self.engine.knownRuns(of: plans, in: scope)
+        let watchedUntil = try await self.engine.watchedUntil(in: scope)
         var machine = MonitorMachine(
             settings: configuration.watch,
             inventory: configuration.inventory,
             runbooks: self.current.watched,
-            runs: await self.engine.replay(runs, for: problems),
+            runs: await self.engine.replay(runs, for: problems, watchedUntil: watchedUntil),
             freeze: try await self.engine.freeze(of: self.current.homes),
             alerts: waiting,
             answered: try await self.engine.countedAlerts(for: plans, beside: waiting, in: scope),
             zones: SystemZones.book(for: plans, configuration.watch),
-            watchedUntil: try await self.engine.watchedUntil(in: scope),
+            watchedUntil: watchedUntil,
             problems: problems
         )
         machine.label = self.label

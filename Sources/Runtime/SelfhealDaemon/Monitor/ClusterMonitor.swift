@@ -28,6 +28,8 @@ struct ClusterMonitor: Reporter {
         case admit(RunID, CheckedContinuation<String?, Never>)
         /// An operator closes a problem; the reply is the reason for a refusal, if any.
         case close(problem: String, by: PersonName, because: String, CheckedContinuation<String?, Never>)
+        /// The reply comes once the earlier inputs have been handled.
+        case barrier(CheckedContinuation<String?, Never>)
         /// One of the run's commands is in doubt.
         case doubted(RunID)
         /// A trigger has started this run.
@@ -180,6 +182,7 @@ struct ClusterMonitor: Reporter {
                     let result = machine.close(problem: problem, by: person, because: reason, at: self.now)
                     perform(result.effects, &work)
                     asker.resume(returning: result.refusal)
+                case .barrier(let asker): asker.resume(returning: nil)
                 case .lockConflicts(let conflicts): machine.lockConflicts = conflicts
                 case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
                 case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }

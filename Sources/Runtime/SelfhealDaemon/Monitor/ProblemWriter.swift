@@ -11,7 +11,7 @@ import Synchronization
 /// Stores the updates of one monitor's problems in order; those that arrive during a write share the next one.
 final class ProblemWriter: Sendable {
     private struct Batch {
-        var problems: [Problem]?
+        var snapshot: ProblemSnapshot?
         var changes = OutboxChanges()
         var waiters: [AsyncStream<Void>.Continuation] = []
     }
@@ -22,7 +22,7 @@ final class ProblemWriter: Sendable {
     func add(_ update: ProblemUpdate, of monitor: ClusterMonitor) {
         let routes = monitor.engine.noticeRoutes
         self.batch.withLock { batch in
-            batch.problems = update.problems ?? batch.problems
+            batch.snapshot = update.snapshot ?? batch.snapshot
             routes.add(update, at: monitor.now, cluster: monitor.clusterKey, label: monitor.label, to: &batch.changes)
         }
         self.wakeUps.continuation.yield()
@@ -43,7 +43,7 @@ final class ProblemWriter: Sendable {
         for await _ in self.wakeUps.stream {
             let batch = self.take()
             do {
-                try await monitor.engine.store(batch.problems, with: batch.changes, in: monitor.scope)
+                try await monitor.engine.store(batch.snapshot, with: batch.changes, in: monitor.scope)
             } catch {
                 monitor.log(
                     .error,

@@ -145,6 +145,10 @@ extension HTTPRoutes {
                 }
             }
         }
+        // The sender repeats a recovery only until it gets an answer.
+        for monitor in self.monitors where !recoveries.isEmpty {
+            await monitor.flushProblems()
+        }
         var counted: Set<Alert> = []
         for batch in Self.batches(of: matches) {
             let areNew = try await self.engine.markRecovered(batch.map(\.firing))

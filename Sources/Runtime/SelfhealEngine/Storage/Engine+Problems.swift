@@ -12,21 +12,21 @@ import SystemIO
 
 /// Stores the problems of the monitors, and reads what they need to know about runs.
 extension Engine {
-    package func problems(in scope: MonitorScope) async throws -> [Problem] {
-        try await self.store.value(for: StateKeys.problems(scope)) ?? []
+    package func problems(in scope: MonitorScope) async throws -> ProblemSnapshot? {
+        try await self.store.value(for: StateKeys.problems(scope))
     }
 
     /// Stores problems together with their notifications; if the store has failed, those are sent anyway.
-    package func store(_ problems: [Problem]?, with changes: OutboxChanges, in scope: MonitorScope) async throws {
-        guard var problems else {
+    package func store(_ snapshot: ProblemSnapshot?, with changes: OutboxChanges, in scope: MonitorScope) async throws {
+        guard var snapshot else {
             return await self.outbox.submit(changes)
         }
         do {
-            var setting = try StateKeys.problems(scope).setting(problems)
+            var setting = try StateKeys.problems(scope).setting(snapshot)
             // The next daemon finds the others again, under new incidents.
-            while setting.value.utf8.count > JournalLimits.valueBytes {
-                problems.removeLast((problems.count + 1) / 2)
-                setting = try StateKeys.problems(scope).setting(problems)
+            while setting.value.utf8.count > JournalLimits.valueBytes, !snapshot.problems.isEmpty {
+                snapshot.problems.removeLast((snapshot.problems.count + 1) / 2)
+                setting = try StateKeys.problems(scope).setting(snapshot)
             }
             if changes.isEmpty {
                 return try await self.store.setSetting(setting.key, to: setting.value)
@@ -43,7 +43,7 @@ extension Engine {
     func oldestProblem() async throws -> Instant? {
         var oldest = Soonest()
         for scope in self.configuration.monitorScopes {
-            oldest.add(try await self.problems(in: scope).map(\.since).min())
+            oldest.add(try await self.problems(in: scope)?.problems.map(\.since).min())
         }
         return oldest.moment
     }
@@ -55,11 +55,14 @@ extension Engine {
         return known.remarks
     }
 
-    /// Adds what the journals say to the runs that are unfinished, or that the stored problems take to be.
-    package func replay(_ runs: [KnownRun], for problems: [Problem]) async -> [KnownRun] {
-        let unfinished = Set(problems.flatMap(\.runs))
+    /// Adds what the journals say to the runs that are unfinished, or whose end the stored problems do not know.
+    package func replay(_ runs: [KnownRun], for stored: ProblemSnapshot?, watchedUntil: Instant?) async -> [KnownRun] {
+        let unfinished = Set(stored?.problems.flatMap(\.runs) ?? [])
         var runs = runs
-        for index in runs.indices where runs[index].ended == nil || unfinished.contains(runs[index].run) {
+        for index in runs.indices
+        where runs[index].ended == nil || unfinished.contains(runs[index].run)
+            || stored?.lacks(runs[index], watchedUntil: watchedUntil) == true
+        {
             await self.replay(&runs[index])
         }
         return runs

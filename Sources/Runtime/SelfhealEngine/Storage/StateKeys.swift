@@ -50,7 +50,7 @@ package enum StateKeys {
         StateKey(rebuildableJSON: scope.stored("conditions"))
     }
 
-    static func problems(_ scope: MonitorScope) -> StateKey<[Problem]> {
+    static func problems(_ scope: MonitorScope) -> StateKey<ProblemSnapshot> {
         StateKey(rebuildableJSON: scope.stored("problems"))
     }
 
