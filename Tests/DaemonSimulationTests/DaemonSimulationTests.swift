@@ -24,7 +24,7 @@ import Testing
     }
 
     /// Crashes between a decision and its write, reloads during an outage, and alerts that queue behind others.
-    @Test(arguments: [694, 1_810, 16_513, 43_276, 45_929, 49_461, 49_762] as [UInt64])
+    @Test(arguments: [694, 1_810, 10_736, 16_513, 27_526, 43_276, 45_929, 49_461, 49_762] as [UInt64])
     func `rare histories keep the invariants too`(seed: UInt64) throws {
         #expect(Array(Self.violations(seed..<seed + 1, try Site())) == [])
     }

@@ -125,7 +125,7 @@ extension MonitorMachine {
             }
         let key =
             switch asker {
-            case .condition(let firing): self.problem(of: firing, of: runbook)
+            case .condition(let firing): self.problem(of: firing, of: runbook, startsRun: true)
             case .alert(let waiting):
                 self.problem(of: waiting, startsRun: why == nil || !self.settings.entryApprovers.isEmpty)
             }

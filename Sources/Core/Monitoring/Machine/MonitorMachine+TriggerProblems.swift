@@ -17,9 +17,16 @@ extension MonitorMachine {
 
     // MARK: Conditions
 
-    mutating func problem(of firing: WatchedRunbook.Firing, of runbook: WatchedRunbook) -> Problem.Key {
+    /// Returns the problem of a firing, which accounts for the nodes that have failed when it fires or starts a run.
+    mutating func problem(
+        of firing: WatchedRunbook.Firing,
+        of runbook: WatchedRunbook,
+        startsRun: Bool = false
+    ) -> Problem.Key {
         let key = runbook.key(of: firing.subject)
-        guard self.problems.open[key].map({ $0.resolution != nil || $0.firingSince != firing.since }) ?? true else {
+        guard
+            startsRun || self.problems.open[key].map({ $0.resolution != nil || $0.firingSince != firing.since }) ?? true
+        else {
             return key
         }
         let named = firing.parameters.values.map { NodeName($0.text) }.filter(runbook.scope.contains).sorted()
@@ -30,6 +37,10 @@ extension MonitorMachine {
             : self.troubles(among: nodes).droppingFinalPeriod
         let incident = self.incident(ofNodes: nodes, failedSince: named.isEmpty ? firing.since : nil)
         self.problems.observe(key, runbook.plan.severity, summary, since: firing.since, incident: incident)
+        if let known = self.problems.open[key], !known.nodes.isEmpty, !Set(known.nodes).isSuperset(of: nodes) {
+            // Earlier notifications did not name the new nodes.
+            self.problems.clearObstacle(of: key)
+        }
         self.problems.open[key]?.nodes = nodes
         self.problems.open[key]?.recoveredNodes = []
         self.problems.open[key]?.firingSince = firing.since
