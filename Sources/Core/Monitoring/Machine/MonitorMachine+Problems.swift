@@ -37,6 +37,8 @@ extension MonitorMachine {
                 self.observe(alert, as: key, severity, since: run.began, incident: incident)
             } else {
                 self.problems.observe(key, severity, "its condition was true", since: run.began, incident: incident)
+                // The stored nodes are older than the run.
+                self.problems.open[key]?.firingSince = nil
             }
             self.problems.attach(run.run, to: key, attempt: nil)
             self.problems.usedIncidents.insert(incident)
