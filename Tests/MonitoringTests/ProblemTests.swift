@@ -144,6 +144,27 @@ import Testing
         #expect(watching.notified.map { $0.contains("still fires") } == [true])
     }
 
+    @Test func `healed alerts that never resolve are limited`() throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            parameters: { id: { type: string } }
+            triggers: [{ alert: Down, parameters: { id: id } }]
+            autonomy: automatic
+            steps: [{ id: a, pause: 1s }]
+            """
+        )
+        var watching = MonitorFixture([plan], settings: MonitorFixture.settings { $0.limit = 1_000 })
+        watching.wait(.seconds(20))
+        for number in 1...60 {
+            let alert = Alert(kind: .alert, name: "Down", labels: ["id": "\(number)"], isFiring: true, began: "t")
+            let accepted = AcceptedAlert(number: Int64(number), runbook: "heal", alert: alert, at: watching.now)
+            watching.send(.alerted([accepted], at: watching.now))
+            watching.end(number)
+        }
+        #expect(watching.launches.count == 60 && watching.problems?.problems.count == 50)
+    }
+
     @Test func `a recovery withdraws the request to start`() throws {
         var watching = try Self.healing(autonomy: "approve")
         watching.send(.runWaits("run-1", true, at: watching.now))

@@ -156,7 +156,7 @@ extension ProblemMachine {
         if mustStore {
             self.storing = .none
             self.recentRuns.removeAll { $0.began + ProblemSnapshot.margin < self.now }
-            let runs = self.recentRuns.map(\.run)
+            let runs = self.recentRuns.suffix(MonitorMachine.runLimit).map(\.run)
             self.update.snapshot = ProblemSnapshot(problems: self.stored, at: self.now, recentRuns: runs)
         }
         guard !self.update.isEmpty else {

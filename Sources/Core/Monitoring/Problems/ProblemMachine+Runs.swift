@@ -12,6 +12,8 @@ extension ProblemMachine {
     private static let endedRunLimit = 5
     /// The problems that ended runs have left, beyond which the oldest is closed.
     static let leftoverLimit = 200
+    /// The alerts that await their recovery after a successful run, beyond which the oldest is closed.
+    private static let healedAlertLimit = 50
 
     static func key(ofRun run: RunID, of runbook: String?) -> Problem.Key {
         Problem.Key(.run, runbook: runbook, run.text)
@@ -121,7 +123,7 @@ extension ProblemMachine {
             self.closeResolved(key)
         } else if problem.isObservable {
             // The next probes, or the alert's sender, decide.
-            return
+            self.limitHealedAlerts()
         } else if hasOwnProblem || remarks.isUnremarkable(outcome) {
             self.close(key, "Run \(run) ended as \(outcome.rawValue).")
         } else {
@@ -130,6 +132,22 @@ extension ProblemMachine {
             if outcome != .cancelled {
                 self.closeAttempts(like: problem, "Run \(run) replaces it.")
             }
+        }
+    }
+
+    /// Keeps a sender that reports no recoveries from filling the memory and the store.
+    private mutating func limitHealedAlerts() {
+        guard let keys = self.keys[.alert], keys.count > Self.healedAlertLimit else {
+            return
+        }
+        let healed = keys.compactMap { self.open[$0] }.filter {
+            $0.runs.isEmpty && !$0.isReported && !self.starting.contains($0.key)
+                && $0.endedRuns.last?.isUnremarkable == true
+        }
+        if healed.count > Self.healedAlertLimit,
+            let oldest = healed.min(by: { ($0.since, $0.key.subject) < ($1.since, $1.key.subject) })
+        {
+            self.close(oldest.key, "Its run has succeeded, and \(Self.healedAlertLimit) later alerts await a recovery.")
         }
     }
 
