@@ -30,7 +30,8 @@ import Testing
 
         configuration.inventory.nodes = []
         try second.reconfigure(configuration)
-        #expect(try await second.compareNodes()?.because.contains("; also, 2 of") == true)
+        #expect(try await second.compareNodes()?.because.hasPrefix("2 of") == true)
+        #expect(try await second.activeFreezes().all.count == 2)
         await second.close()
     }
 }

@@ -128,6 +128,8 @@ extension Decision {
             self.init(.stopping, nil, .note(.stopping(reason: "")), "stops the steps in progress\(Self.why(reason))")
         // A choice shows in the next step that is entered, and its text quotes the runbook.
         case .chose, .waiting, .ignored: return nil
+        // These notes follow from the commands that are sent.
+        case .tookDown, .returned, .leftBehind, .paused, .unpaused, .reused: return nil
         }
     }
 

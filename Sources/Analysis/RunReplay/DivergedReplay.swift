@@ -276,6 +276,9 @@ extension RunEvent {
         case .cancelRequested(let person, let because, _):
             .cancelRequested(by: person, because: because, at: moment)
         case .settled(let step, let settlement, _): .settled(step, settlement, at: moment)
+        case .undoRequested(let person, let because, _): .undoRequested(by: person, because: because, at: moment)
+        case .pauseRequested(let pause, _): .pauseRequested(pause, at: moment)
+        case .continued(let continuation, _): .continued(continuation, at: moment)
         case .triggerCleared(let what, _): .triggerCleared(what: what, at: moment)
         }
     }

@@ -40,7 +40,7 @@ struct PendingRequests {
             guard let wakeAt, wakeAt <= at else {
                 return "a timer fired in the recorded run, but the replay has no timer at that time"
             }
-        case .voted, .cancelRequested, .settled, .triggerCleared: break
+        case .voted, .cancelRequested, .settled, .undoRequested, .pauseRequested, .continued, .triggerCleared: break
         }
         guard let forgotten = self.toBegin.first, !event.isBeginning else {
             return nil
@@ -61,7 +61,9 @@ struct PendingRequests {
         case .ended(let effect, _, _): self.begun.remove(effect)
         case .observed(let request, _, _), .probed(let request, _, _): self.questions.remove(request)
         case .notified(let notice, _, _): self.notices.remove(notice)
-        case .started, .refused, .voted, .clockReached, .cancelRequested, .settled, .triggerCleared: break
+        case .started, .refused, .voted, .clockReached, .cancelRequested, .settled, .undoRequested, .pauseRequested,
+            .continued, .triggerCleared:
+            break
         }
         for effect in effects {
             switch effect {

@@ -109,7 +109,8 @@ struct RecordedResponses {
                 for delivery in deliveries {
                     self.deliveries[delivery.channel] = delivery
                 }
-            case .cancelRequested(_, _, let at), .settled(_, _, let at), .triggerCleared(_, let at):
+            case .cancelRequested(_, _, let at), .settled(_, _, let at), .triggerCleared(_, let at),
+                .undoRequested(_, _, let at), .pauseRequested(_, let at), .continued(_, let at):
                 self.words.append((since(at), index + 1, event))
             case .started, .refused, .resumed, .began, .clockReached: break
             }

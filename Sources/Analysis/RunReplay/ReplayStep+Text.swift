@@ -29,6 +29,10 @@ extension RunEvent {
         case .settled(let step, let settlement, _):
             let what = settlement.happened ? "happened" : "did not happen"
             return ["\(settlement.by) settles \(step): it \(what) (\(settlement.because))"]
+        case .undoRequested(let person, let because, _):
+            return ["\(person) cancels with an undo\(because.isEmpty ? "" : ": \(because)")"]
+        case .pauseRequested(let pause, _): return ["the run is paused: \(pause.text)"]
+        case .continued(let continuation, _): return [continuation.text]
         case .triggerCleared(let what, _): return ["the trigger resolved: \(what)"]
         }
     }

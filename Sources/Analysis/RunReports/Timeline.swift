@@ -62,6 +62,8 @@ package struct Timeline: Sendable {
     private var acts: [EffectID: Action] = [:]
     private var begun: [EffectID: Instant] = [:]
     private var inquired: Set<EffectID> = []
+    /// Whether the run, or the one that it retries, has tried to change something.
+    private var hasChanged = false
     /// The reports of the probe that ended the step, if any.
     private var seen: [ProbeReport] = []
 
@@ -106,7 +108,11 @@ package struct Timeline: Sendable {
                     text: "the approval of \($0) at \(step) is void: they are no longer an approver"
                 )
             }
-        case .observed, .probed, .clockReached: return []
+        case .undoRequested(let person, let because, _):
+            let why = because.isEmpty ? "" : ": \(because)"
+            return [Line(at: at, weight: .alarm, text: "cancelled with an undo by \(person)\(why)")]
+        case .continued(let continuation, _): return [Line(at: at, weight: .main, text: continuation.text)]
+        case .observed, .probed, .clockReached, .pauseRequested: return []
         }
     }
 
@@ -114,6 +120,7 @@ package struct Timeline: Sendable {
         switch effect {
         case .act(let act), .inquire(let act):
             self.acts[act.effect] = act
+            self.hasChanged = self.hasChanged || act.effectClass.isMutating
             guard case .inquire = effect else {
                 return []
             }
@@ -141,6 +148,8 @@ package struct Timeline: Sendable {
                     text: "the run ends as \(outcome.rawValue)\(why)"
                 )
             ]
+                + (outcome.isEarly && self.hasChanged
+                    ? [Line(at: at, weight: .main, text: "to continue: selfheal retry \(self.run)")] : [])
         case .note(let note): return self.lines(for: note, at: at)
         case .observe, .probe, .closeGate: return []
         }
@@ -179,7 +188,17 @@ package struct Timeline: Sendable {
         case .halted(let step, let reason):
             return [Line(at: at, weight: .alarm, text: "\(step) stops early: \(reason)")]
         case .cleanupStopped(_, let reason, _): return [Line(at: at, weight: .alarm, text: "escalating: \(reason)")]
-        case .chose: return []
+        case .chose, .tookDown, .returned, .unpaused: return []
+        case .leftBehind(let leftovers):
+            return leftovers.lines.map { Line(at: at, weight: .alarm, text: "left behind: \($0)") }
+        case .paused(let report):
+            let head = report.occasion == .began ? "paused" : "still paused"
+            return [Line(at: at, weight: .alarm, text: "\(head): \(report.text). \(report.remedy(for: self.run))")]
+        case .reused(let step, let target, let reason):
+            self.hasChanged = true
+            return [
+                Line(at: at, weight: .detail, text: "\(step)\(target.map { " on \($0)" } ?? ""): skipped: \(reason)")
+            ]
         case .voteCounted(let step, let vote, let have, let needed):
             let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"
             let text = "approved by \(vote.person)\(vote.inputsText): \(step), \(have) of \(needed)\(comment)"

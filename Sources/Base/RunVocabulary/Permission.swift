@@ -9,6 +9,8 @@ package struct Permission: Hashable, Sendable {
         /// Covers denying too.
         case approve = "approve"
         case cancel = "cancel"
+        /// Covers continuing too.
+        case pause = "pause"
         case settle = "settle"
         /// Covers unfreezing too.
         case freeze = "freeze"

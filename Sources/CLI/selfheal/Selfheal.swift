@@ -18,7 +18,13 @@ struct Selfheal: AsyncParsableCommand {
                     Simulate.self, TestCommand.self, Incidents.self, SchemaCommand.self, LibraryCommand.self,
                 ]
             ),
-            CommandGroup(name: "Runs", subcommands: [Run.self, Resume.self, Runs.self, Show.self, ReplayCommand.self]),
+            CommandGroup(
+                name: "Runs",
+                subcommands: [
+                    Run.self, PauseCommand.self, Resume.self, RetryCommand.self, Runs.self, Show.self,
+                    ReplayCommand.self,
+                ]
+            ),
             CommandGroup(
                 name: "Daemon",
                 subcommands: [

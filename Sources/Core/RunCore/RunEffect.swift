@@ -212,6 +212,16 @@ package enum RunNote: Hashable, Sendable {
     case stopping(reason: String)
     /// A step in `finally` has failed, which needs an operator; the channels are those of the runbook.
     indirect case cleanupStopped(StepKey, reason: String, channels: [String])
+    /// The next command takes this node out of service.
+    case tookDown(NodeName, StepKey)
+    /// The run no longer has this node out of service.
+    case returned(NodeName)
+    /// The run ends with nodes stopped, or with steps that were not reversed.
+    indirect case leftBehind(Leftovers)
+    indirect case paused(PauseReport)
+    case unpaused
+    /// A retry skips a command, an iteration or a call that the earlier run completed.
+    indirect case reused(StepKey, NodeName?, reason: String)
     indirect case ignored(Ignored)
 }
 

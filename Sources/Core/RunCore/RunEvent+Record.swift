@@ -36,6 +36,9 @@ extension RunEvent {
         case cancelRequested = "run.cancel_requested"
         case settled = "effect.settled"
         case triggerCleared = "run.trigger_cleared"
+        case undoRequested = "run.undo_requested"
+        case pauseRequested = "run.pause_requested"
+        case continued = "run.continued"
     }
 
     // MARK: Writing
@@ -93,6 +96,16 @@ extension RunEvent {
         case .triggerCleared(let what, _):
             writer.field("what", what)
             return .triggerCleared
+        case .undoRequested(let person, let because, _):
+            writer.field("by", person.text)
+            writer.field("because", because)
+            return .undoRequested
+        case .pauseRequested(let pause, _):
+            pause.write(to: &writer)
+            return .pauseRequested
+        case .continued(let continuation, _):
+            continuation.write(to: &writer)
+            return .continued
         }
     }
 
@@ -171,6 +184,10 @@ extension RunEvent {
             )
         case .settled: self = .settled(StepKey(try reader.text("step")), try Settlement(reader), at: at)
         case .triggerCleared: self = .triggerCleared(what: try reader.text("what"), at: at)
+        case .undoRequested:
+            self = .undoRequested(by: PersonName(try reader.text("by")), because: try reader.text("because"), at: at)
+        case .pauseRequested: self = .pauseRequested(try Pause(reader), at: at)
+        case .continued: self = .continued(try Continuation(reader), at: at)
         }
     }
 }
@@ -276,6 +293,9 @@ extension CommandReport {
         if self.isOutputCut {
             writer.field("cut", true)
         }
+        if self.isDeferred {
+            writer.field("deferred", true)
+        }
         if self.hasHostRebooted {
             writer.field("rebooted", true)
         }
@@ -306,6 +326,7 @@ extension CommandReport {
             headers: reader.body["headers"]?.arrayValue?.compactMap(\.stringValue)
         )
         self.hasHostRebooted = reader.body["rebooted"]?.boolValue ?? false
+        self.isDeferred = reader.body["deferred"]?.boolValue ?? false
     }
 }
 

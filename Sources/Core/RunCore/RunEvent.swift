@@ -24,6 +24,10 @@ package enum RunEvent: Hashable, Sendable {
     case notified(NoticeID, deliveries: [Delivery], at: Instant)
     case clockReached(at: Instant)
     case cancelRequested(by: PersonName, because: String, at: Instant)
+    /// An operator cancelled the run, and asked that its completed steps be undone.
+    case undoRequested(by: PersonName, because: String, at: Instant)
+    indirect case pauseRequested(Pause, at: Instant)
+    indirect case continued(Continuation, at: Instant)
     /// An operator resolved a command in doubt.
     case settled(StepKey, Settlement, at: Instant)
     /// The run's trigger has resolved.
@@ -37,7 +41,7 @@ package enum RunEvent: Hashable, Sendable {
             .began(_, let at),
             .ended(_, _, let at), .voted(_, _, let at), .notified(_, _, let at), .clockReached(let at),
             .cancelRequested(_, _, let at), .settled(_, _, let at),
-            .triggerCleared(_, let at):
+            .triggerCleared(_, let at), .undoRequested(_, _, let at), .pauseRequested(_, let at), .continued(_, let at):
             at
         }
     }
@@ -48,7 +52,7 @@ package enum RunEvent: Hashable, Sendable {
         case .began(let effect, _), .ended(let effect, _, _): effect
         case .started, .refused, .resumed, .observed, .probed, .voted, .notified, .clockReached, .cancelRequested,
             .settled,
-            .triggerCleared:
+            .undoRequested, .pauseRequested, .continued, .triggerCleared:
             nil
         }
     }
@@ -95,6 +99,8 @@ package struct CommandReport: Hashable, Sendable {
     package var headers: [String]?
     /// Whether the host has rebooted since the command was sent, which has ended all its processes.
     package var hasHostRebooted = false
+    /// Whether a freeze that pauses runs kept it from being sent, so that it is decided again after the freeze.
+    package var isDeferred = false
     /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
     ///
     /// It is never journaled.

@@ -30,6 +30,12 @@ package struct RunMachine: Hashable, Sendable {
         self.context = RunContext(binding: binding, digest: digest)
     }
 
+    /// Creates a machine that records its work, so that a retry can be derived from its replay.
+    init(recording binding: RunBinding) {
+        self.init(binding: binding)
+        self.context.work = self.context.work ?? CopyOnWriteBox(WorkLog(after: nil))
+    }
+
     package var binding: RunBinding {
         self.context.binding
     }
@@ -49,8 +55,18 @@ package struct RunMachine: Hashable, Sendable {
             return nil
         }
         var moments = [runbook.wakeAt].compactMap { $0 }
+        if let pause = self.context.pause {
+            // No deadline passes during a pause.
+            return moments.reduce(pause.value.wakeAt) { min($0, $1) }
+        }
+        if let deadline = runbook.openDeadline {
+            moments.append(deadline)
+        }
         runbook.visit { step in
             if let deadline = step.pendingDeadline {
+                moments.append(deadline)
+            }
+            if let deadline = step.calledDeadline {
                 moments.append(deadline)
             }
         }
@@ -80,7 +96,15 @@ package struct RunMachine: Hashable, Sendable {
         case (.running, .started), (.running, .refused):
             throw ReplayError("the run was started twice")
         case (.running, .cancelRequested(let person, let because, _)):
-            self.cancel(by: person, because: because)
+            self.cancel(by: person, because: because, undoing: false)
+        case (.running, .undoRequested(let person, let because, _)):
+            self.cancel(by: person, because: because, undoing: true)
+        case (.running, .pauseRequested(let pause, _)):
+            self.context.add(pause)
+        case (.running, .continued):
+            if !self.context.isPaused {
+                self.context.note(.ignored(.notWaitedFor("the run is not paused")))
+            }
         case (.running, .triggerCleared):
             // The runbook decides whether this matters. Only a pause reacts at once.
             self.context.isTriggerResolved = true
@@ -92,6 +116,9 @@ package struct RunMachine: Hashable, Sendable {
         case (.running, _):
             self.noteUnexpectedInput(event)
             self.move { runbook, context in runbook.handle(event, &context) }
+        }
+        if self.context.isPaused {
+            self.advancePause(after: event)
         }
         while self.context.hasFreeTurn() {
             // A lane that waited for a command to end may precede it in order, and so has missed the event.
@@ -125,15 +152,49 @@ package struct RunMachine: Hashable, Sendable {
         let ending = body(&runbook, &self.context)
         self.stage = .running(runbook)
         if let ending {
-            self.stage = .over(ending.outcome)
-            if ending.outcome == .succeeded || ending.outcome == .notNeeded {
+            self.endPause()
+            let outcome = self.context.conclude(ending.outcome)
+            self.stage = .over(outcome)
+            if !outcome.isEarly {
                 self.context.clearDoubts()
             }
-            self.context.ask(for: .finish(ending.outcome, reason: self.context.reason))
+            self.context.ask(for: .finish(outcome, reason: self.context.reason))
         }
     }
 
-    private mutating func cancel(by person: PersonName, because: String) {
+    /// Passes an event to the pause, and continues the steps if that ends it.
+    private mutating func advancePause(after event: RunEvent) {
+        guard var pause = self.context.pause?.value else {
+            return
+        }
+        if let ending = pause.handle(event, &self.context),
+            !pause.renewApprovals(before: self.runningSteps, &self.context)
+        {
+            self.continueSteps(after: ending)
+        } else {
+            self.context.pause = CopyOnWriteBox(pause)
+        }
+    }
+
+    /// Ends the pause of a run that is being cancelled or has ended, without renewing its approvals.
+    @discardableResult
+    private mutating func endPause() -> PauseMachine.Ending? {
+        var pause = self.context.pause.take()?.value
+        return pause?.abandon(&self.context)
+    }
+
+    private mutating func continueSteps(after ending: PauseMachine.Ending) {
+        self.context.pause = nil
+        self.context.note(.unpaused)
+        // The cluster may have been changed manually during the pause.
+        self.context.invalidateFacts()
+        self.context.endedPause = CopyOnWriteBox(ending)
+        defer { self.context.endedPause = nil }
+        let event = RunEvent.continued(Continuation(.resume, by: self.binding.requestedBy), at: self.context.now)
+        self.move { $0.handle(event, &$1) }
+    }
+
+    private mutating func cancel(by person: PersonName, because: String, undoing: Bool) {
         guard case .running(let runbook) = self.stage else {
             return
         }
@@ -145,13 +206,19 @@ package struct RunMachine: Hashable, Sendable {
             self.context.note(.ignored(.notWaitedFor("the run is finishing: only 'finally' is left")))
             return
         }
-        var reason = "cancelled by \(person)" + (because.isEmpty ? "" : ": \(because)")
+        self.context.isRollingBack = undoing && runbook.isInMain
+        var reason =
+            "cancelled \(self.context.isRollingBack ? "with an undo " : "")by \(person)"
+            + (because.isEmpty ? "" : ": \(because)")
         if runbook.isFailing {
             reason = "\(self.context.reason); \(reason)"
         }
         self.context.isCancelling = true
-        defer { self.context.isCancelling = false }
         self.move { runbook, context in runbook.cancel(because: reason, &context) }
+        self.context.isCancelling = false
+        if let ending = self.endPause() {
+            self.continueSteps(after: ending)
+        }
     }
 
     /// Records the resolution of a doubt after the run has ended.
@@ -165,6 +232,7 @@ package struct RunMachine: Hashable, Sendable {
             self.context.note(.ignored(.settlement(key, reason: "that step has no command in doubt")))
             return
         }
+        self.context.work?.value.settle(key, settlement)
         for doubt in left {
             self.context.leave(key, on: doubt.target, inDoubt: nil)
         }
@@ -174,11 +242,7 @@ package struct RunMachine: Hashable, Sendable {
     private mutating func noteUnexpectedInput(_ event: RunEvent) {
         switch event {
         case .voted(let key, let vote, _):
-            var isOpen = false
-            self.visit { step in
-                if case .asking = step.phase, step.key == key { isOpen = true }
-            }
-            if !isOpen {
+            if !self.openGates.contains(where: { $0.gate.step == key }) {
                 self.context.note(.ignored(.vote(key, vote.person, .gateNotOpen)))
             }
         case .settled(let key, let settlement, _):
@@ -210,13 +274,39 @@ extension RunMachine {
 
     /// The gates that wait for approval.
     package var openGates: [ApprovalGate] {
-        var gates: [ApprovalGate] = []
+        var gates = self.context.pause?.value.renewals ?? []
         self.visit { step in
             if case .asking(let gate) = step.phase {
                 gates.append(gate)
             }
         }
         return gates
+    }
+
+    /// The reasons that the run is paused, or `nil` if it is not.
+    package var pause: PauseReport? {
+        self.context.pause?.value.report(.repeated, self.context)
+    }
+
+    /// The reason that the run cannot be cancelled with an undo, or `nil`.
+    package var obstacleToUndo: String? {
+        guard case .running(let runbook) = self.stage else {
+            return self.outcome.map { "it has ended as \($0.rawValue)" } ?? "it has not started"
+        }
+        guard runbook.isInMain, !runbook.isCancelled else {
+            return "it is already ending"
+        }
+        return self.context.plan.states.contains { $0.state.undo != nil } ? nil : "no step of its runbook has an 'undo'"
+    }
+
+    /// The completed steps that an undo would reverse, the latest first.
+    package var stepsToUndo: [StepKey] {
+        self.context.undoable.reversed().map(\.key)
+    }
+
+    /// The changes that the run has made and not reversed so far.
+    package var leftovers: Leftovers {
+        self.context.leftovers(after: self.outcome)
     }
 
     /// The unresolved doubts of an ended run.

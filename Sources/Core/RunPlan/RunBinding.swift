@@ -39,6 +39,10 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var ruleVersion: RuleVersion?
     /// The incident of the problem that a triggered run works on, or `nil` if its notifications stand alone.
     package var incident: String?
+    /// The work of the run that this one retries, or `nil` if it is no retry.
+    package var retry: EarlierWork?
+    /// Whether the run pauses before each command; `nil` means `false`.
+    package var isStepwise: Bool?
 
     package init(
         run: RunID,
@@ -81,7 +85,9 @@ package struct RunBinding: Hashable, Sendable, Codable {
             requesterMayApprove: self.requesterMayApprove,
             digestVersion: self.digestVersion,
             ruleVersion: self.ruleVersion,
-            incident: self.incident
+            incident: self.incident,
+            retry: self.retry,
+            isStepwise: self.isStepwise
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -109,6 +115,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let digestVersion: DigestVersion?
         let ruleVersion: RuleVersion?
         let incident: String?
+        let retry: EarlierWork?
+        let isStepwise: Bool?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -120,6 +128,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case digestVersion = "digestVersion"
             case ruleVersion = "ruleVersion"
             case incident = "incident"
+            case retry = "retry"
+            case isStepwise = "isStepwise"
         }
     }
 
@@ -143,6 +153,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case digestVersion = "digestVersion"
         case ruleVersion = "ruleVersion"
         case incident = "incident"
+        case retry = "retry"
+        case isStepwise = "isStepwise"
     }
 }
 

@@ -14,6 +14,8 @@ package struct AuditEvent: Sendable {
         case runCreated = "run.created"
         case runRefused = "run.refused"
         case runCancelled = "run.cancelled"
+        case runPaused = "run.paused"
+        case runContinued = "run.continued"
         case runEnded = "run.ended"
         case approvalRequested = "approval.requested"
         case approvalVote = "approval.vote"

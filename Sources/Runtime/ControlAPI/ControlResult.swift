@@ -13,10 +13,18 @@ package enum ControlResult: Hashable, Sendable {
     case cancelling(RunID, commands: [String])
     case acknowledged(RunID, wasPaging: Bool)
     case settled(step: StepKey, happened: Bool)
-    case frozen
-    case frozenCluster(String)
-    /// `remaining` describes the freezes that still apply.
-    case unfrozen(previousState: String, remaining: [String] = [])
+    /// `runs` describes the runs that the freeze will pause or interrupt.
+    case frozen(cluster: String?, pauses: Bool, runs: [String])
+    /// `remaining` describes the freezes that still apply, and `runs` the runs that continue.
+    case unfrozen(previousState: String, remaining: [String], runs: [String])
+    /// The run is paused, and these commands run to their end.
+    case paused(RunID, commands: [String])
+    /// The run continues, unless there is something that it still waits for.
+    case continued(RunID, waitingFor: String?)
+    /// The run is being cancelled, and then these steps are undone.
+    case undoing(RunID, steps: [String])
+    /// A caller on the engine's machine also gets the order that starts the retry.
+    case retry(RetryPreview, order: ManualRunOrder?)
     case explanation(String)
     case status(StatusReport)
     case closed(problem: String, summary: String)
@@ -24,6 +32,14 @@ package enum ControlResult: Hashable, Sendable {
     case credential(Secret<String>, note: String)
     case tokens([TokenEntry])
     case revoked(id: String)
+
+    private static let pausedRuns = "These runs pause at their next change:"
+    private static let interruptedRuns =
+        "These runs fail at their next change, unless you pause them now with 'selfheal pause RUN':"
+
+    private static func list(_ items: [String], under heading: String) -> String {
+        items.isEmpty ? "" : "\n\(heading)" + items.map { "\n  \($0)" }.joined()
+    }
 
     /// The result as a message for the operator.
     package var text: String {
@@ -40,11 +56,22 @@ package enum ControlResult: Hashable, Sendable {
         case .acknowledged(let run, false): "run \(run) has no pending pages"
         case .settled(let step, let happened):
             "'\(step)' is settled: the command \(happened ? "happened" : "did not happen")"
-        case .frozen: "frozen: triggers and commands that change anything are blocked until 'selfheal unfreeze'"
-        case .frozenCluster(let name):
-            "frozen: triggers and commands that change cluster \(name) are blocked until 'selfheal unfreeze --cluster \(name)'"
-        case .unfrozen(let previousState, let remaining):
+        case .frozen(let cluster, let pauses, let runs):
+            "frozen: triggers and commands that change \(cluster.map { "cluster \($0)" } ?? "anything") are blocked until "
+                + "'selfheal unfreeze\(cluster.map { " --cluster \($0)" } ?? "")'"
+                + Self.list(runs, under: pauses ? Self.pausedRuns : Self.interruptedRuns)
+        case .unfrozen(let previousState, let remaining, let runs):
             "freeze lifted; it was \(previousState)\(remaining.map { "; still \($0)" }.joined())"
+                + Self.list(runs, under: "These runs continue:")
+        case .paused(let run, let commands):
+            "run \(run) is paused; to continue: selfheal resume \(run)"
+                + Self.list(commands, under: "These commands run to their end:")
+        case .continued(let run, nil): "run \(run) continues"
+        case .continued(let run, let obstacle?): "run \(run) continues \(obstacle)"
+        case .undoing(let run, let steps):
+            "run \(run) is being cancelled and rolled back"
+                + Self.list(steps, under: "These completed steps are undone, in this order:")
+        case .retry(let preview, _): preview.lines.joined(separator: "\n")
         case .explanation(let text): text
         case .status(let report): (report.problems.count + report.omittedProblems).counted("open problem")
         case .closed(let problem, let summary): "problem \(problem) is closed: \(summary)"

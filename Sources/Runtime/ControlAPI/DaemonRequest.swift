@@ -4,8 +4,10 @@
 /// A request about the engine as a whole.
 package enum DaemonRequest: Hashable, Sendable, Codable {
     /// Freezes the cluster with this name or key, or all clusters for `nil`.
-    case freeze(because: String, cluster: String? = nil)
-    /// Lifts the freeze of all clusters.
+    ///
+    /// With `pauses`, a run waits at its next change instead of failing.
+    case freeze(because: String, cluster: String? = nil, pauses: Bool = false)
+    /// Lifts the freezes of all clusters, whoever owns them.
     case unfreeze
     /// Lifts the freeze of one cluster.
     case unfreezeCluster(String)

@@ -18,6 +18,9 @@ package struct ManualRunOrder: Hashable, Sendable, Codable {
     package var isAnyway: Bool
     /// The name of the run's own cluster, or `nil` for the default one.
     package var cluster: String?
+    /// Whether the run pauses before each command.
+    package var isStepwise = false
+    package var retry: RetryOrder?
 
     package init(
         plan: Plan,

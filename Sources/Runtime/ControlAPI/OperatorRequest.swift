@@ -16,6 +16,13 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
         inputs: [String: String] = [:]
     )
     case cancel(run: String, because: String)
+    /// Cancels a run, and undoes its completed steps.
+    case undo(run: String, because: String)
+    case pause(run: String, because: String)
+    /// Ends a pause; with `since`, only if it is still the pause that began at that time.
+    case resume(run: String, skips: Bool = false, since: Int64? = nil)
+    /// Asks what a retry would do; `runbook` replaces the version that the engine would choose.
+    case previewRetry(run: String, options: RetryOptions, runbook: RunbookVersion? = nil)
     /// Stops the pages of escalation policies, without voting.
     case acknowledge(run: String, because: String)
     case settle(run: String, step: String, target: String?, happened: Bool, because: String)
@@ -28,7 +35,8 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
     package var run: String {
         switch self {
         case .question(let run, _), .vote(let run, _, _, _, _, _, _), .cancel(let run, _), .acknowledge(let run, _),
-            .settle(let run, _, _, _, _):
+            .settle(let run, _, _, _, _), .undo(let run, _), .pause(let run, _), .resume(let run, _, _),
+            .previewRetry(let run, _, _):
             run
         }
     }

@@ -55,6 +55,8 @@ extension RunStatus {
             state = machine.leftInDoubt.isEmpty ? .ended : .endedInDoubt
         } else if !machine.doubts.isEmpty {
             state = .inDoubt
+        } else if machine.pause != nil {
+            state = .paused
         } else {
             state = machine.openGates.isEmpty ? .running : .waitingForApproval
         }
@@ -68,6 +70,7 @@ package enum RunState: String, Hashable, Sendable, CaseIterable {
     case waitingForLock = "waiting_for_lock"
     case waitingForApproval = "waiting_for_approval"
     case inDoubt = "in_doubt"
+    case paused = "paused"
     case ended = "ended"
     /// The run has ended, and an operator must resolve one of its actions.
     case endedInDoubt = "ended_in_doubt"

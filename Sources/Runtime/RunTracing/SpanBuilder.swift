@@ -63,7 +63,9 @@ struct SpanBuilder: Sendable {
         case .started, .refused: self.startRun(at: at)
         case .resumed: self.root?.add(event: "resumed", at: at)
         case .triggerCleared: self.root?.add(event: "trigger_resolved", at: at)
-        case .cancelRequested(let person, _, _):
+        case .pauseRequested: self.root?.add(event: "pause_requested", at: at)
+        case .continued: self.root?.add(event: "continued", at: at)
+        case .cancelRequested(let person, _, _), .undoRequested(let person, _, _):
             self.root?.add(event: "cancel_requested", at: at, [Attribute("user.name", person.text)])
         case .observed(let request, let reports, _), .probed(let request, let reports, _):
             self.endProbe(request, reports, at: at)

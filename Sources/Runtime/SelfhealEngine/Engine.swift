@@ -224,6 +224,7 @@ package final class Engine: Sendable {
         let (clusters, run) = (RunClusters(of: binding), binding.run.text)
         return [
             clusters == RunClusters() ? nil : try StateKeys.clusters(ofRun: run).setting(clusters),
+            try binding.retry.map { try StateKeys.retry(ofRun: $0.run.text).setting(run) },
             try cause.map { try StateKeys.cause(ofRun: run).setting($0.prefix(Self.causeLimit).printableLines) },
         ].compactMap { $0 }
     }
@@ -359,7 +360,7 @@ package final class Engine: Sendable {
         let objection: @Sendable (Action) -> String? = { act in
             self.lease?.enforce()
             let homes = clusters.homes(changedBy: act, in: binding.inventory)
-            return act.effectClass.isMutating ? self.freezes.known.freeze(of: homes)?.refusal : nil
+            return act.effectClass.isMutating ? self.freezes.known.blocking(homes)?.refusal : nil
         }
         let commands = ReceiptCommandRunner(
             client: self.client,
@@ -407,7 +408,7 @@ package final class Engine: Sendable {
             requests: runners.requests,
             probes: self.probeRunner,
             messenger: self.outbox,
-            observer: observer,
+            observer: ThawObserver(base: observer, engine: self),
             clock: self.clock,
             secrets: secrets
         )
@@ -438,6 +439,10 @@ package final class Engine: Sendable {
 
     package func findRun(_ prefix: String) async throws -> RunID {
         RunID(try await self.store.findRun(prefix).id)
+    }
+
+    var drivenRuns: [RunID] {
+        self.state.withLock { Array($0.handles.keys) }
     }
 
     func handle(of run: RunID) -> RunDriver.Handle? {

@@ -22,7 +22,7 @@ extension Console {
         }
         // Each state is read separately, so that many running runs cannot hide one that waits.
         var urgent: [RunEntry] = []
-        for state in ["waiting_for_approval", "in_doubt", "ended_in_doubt", "stopped"] {
+        for state in ["waiting_for_approval", "paused", "in_doubt", "ended_in_doubt", "stopped"] {
             urgent += try await runs(state)
         }
         let active = try await runs("unfinished")
@@ -110,7 +110,11 @@ extension Console {
     }
 
     func freeze(_ visit: Visit) async throws -> HTTPAnswer {
-        let request = DaemonRequest.freeze(because: try visit.form.required("reason"), cluster: visit.form["cluster"])
+        let request = DaemonRequest.freeze(
+            because: try visit.form.required("reason"),
+            cluster: visit.form["cluster"],
+            pauses: visit.form["pause"] != nil
+        )
         _ = try await self.control.perform(request, as: visit.principal)
         return visit.redirect(to: "")
     }

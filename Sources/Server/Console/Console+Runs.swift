@@ -8,7 +8,8 @@ import RunVocabulary
 /// The list of runs, a run's page, acknowledging, cancelling and settling.
 extension Console {
     private static let stateFilters = [
-        "unfinished", "waiting_for_approval", "in_doubt", "succeeded", "not_needed", "failed", "escalated", "cancelled",
+        "unfinished", "waiting_for_approval", "paused", "in_doubt", "succeeded", "not_needed", "failed", "escalated",
+        "cancelled",
     ]
     /// The number of timeline lines that ``RemoteControl`` returns at once.
     private static let timelinePage = 500
@@ -62,7 +63,7 @@ extension Console {
             "graph": GraphLayout(graph, states: Self.stepStates(of: run)).fields,
             "mayCancel": run.summary.outcome == nil && may(.cancel),
             "isPaging": run.isPaging, "mayAcknowledge": may(.approve),
-            "maySettle": may(.settle),
+            "maySettle": may(.settle), "steering": Self.steering(of: run, for: principal),
         ]
         return visit.page(
             "run",
@@ -102,7 +103,9 @@ extension Console {
     }
 
     func cancel(_ visit: Visit) async throws -> HTTPAnswer {
-        let request = OperatorRequest.cancel(run: visit[path: "run"], because: visit.form["reason"] ?? "")
+        let (run, reason) = (visit[path: "run"], visit.form["reason"] ?? "")
+        let request: OperatorRequest =
+            visit.form["undo"] == nil ? .cancel(run: run, because: reason) : .undo(run: run, because: reason)
         _ = try await self.control.perform(request, as: visit.principal)
         return visit.redirect(to: "runs/\(request.run.percentEncoded)?done=cancelled")
     }

@@ -9,7 +9,8 @@ extension Fields {
     private static let tones: [String: String] = [
         "up": "good", "succeeded": "good", "not_needed": "good", "proved": "good",
         "running": "busy",
-        "waiting_for_approval": "warn", "waiting_for_lock": "warn", "unknown": "warn", "escalated": "warn",
+        "waiting_for_approval": "warn", "waiting_for_lock": "warn", "paused": "warn", "unknown": "warn",
+        "escalated": "warn",
         "partly_proved": "warn", "refused": "warn", "not_sent": "warn",
         "down": "bad", "failed": "bad", "timed_out": "bad", "in_doubt": "bad", "ended_in_doubt": "bad",
         "stopped": "bad", "violated": "bad",

@@ -22,6 +22,9 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
     package var credential: String?
     package var tokens: [TokenEntry]?
     package var status: StatusReport?
+    package var retry: RetryPreview?
+    /// The order that starts the retry.
+    package var order: ManualRunOrder?
 
     /// Performs a request, and turns a ``ControlFailure`` into a refusal; other errors are thrown.
     package init(_ request: () async throws -> ControlResult) async throws {
@@ -33,6 +36,7 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
             case .credential(let secret, _): self.credential = secret.reveal()
             case .tokens(let tokens): self.tokens = tokens
             case .status(let report): self.status = report
+            case .retry(let preview, let order): (self.retry, self.order) = (preview, order)
             default: break
             }
         } catch let failure as ControlFailure {

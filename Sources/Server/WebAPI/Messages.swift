@@ -62,12 +62,16 @@ package struct VoteBody: Hashable, Sendable, Codable {
 /// A request to cancel a run.
 package struct CancelBody: Hashable, Sendable, Codable {
     package var reason: String?
+    /// Whether the completed steps are undone.
+    package var undo: Bool?
 
-    package init(reason: String? = nil) {
+    package init(reason: String? = nil, undo: Bool? = nil) {
         self.reason = reason
+        self.undo = undo
     }
 
     private enum CodingKeys: String, CodingKey {
+        case undo = "undo"
         case reason = "reason"
     }
 }
@@ -111,8 +115,11 @@ package struct SettleBody: Hashable, Sendable, Codable {
 package struct FreezeBody: Hashable, Sendable, Codable {
     package var reason: String
     package var cluster: String?
+    /// Whether runs pause at their next change instead of failing.
+    package var pause: Bool?
 
-    package init(reason: String, cluster: String? = nil) {
+    package init(reason: String, cluster: String? = nil, pause: Bool? = nil) {
+        self.pause = pause
         self.reason = reason
         self.cluster = cluster
     }
@@ -120,6 +127,7 @@ package struct FreezeBody: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case reason = "reason"
         case cluster = "cluster"
+        case pause = "pause"
     }
 }
 

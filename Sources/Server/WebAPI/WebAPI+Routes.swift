@@ -84,7 +84,10 @@ extension WebAPI {
                 "Blocks triggers and commands that change something.",
                 rule: .permission(.freeze)
             ) { (call, body: FreezeBody) in
-                try await self.confirm(.freeze(because: Self.required(body.reason), cluster: body.cluster), call)
+                try await self.confirm(
+                    .freeze(because: Self.required(body.reason), cluster: body.cluster, pauses: body.pause ?? false),
+                    call
+                )
             },
             .post("/unfreeze", "unfreeze", "Lifts a freeze.", rule: .permission(.freeze)) {
                 (call, body: UnfreezeBody) in
@@ -185,9 +188,18 @@ extension WebAPI {
                 (call, body: AcknowledgeBody) in
                 try await self.confirm(.acknowledge(run: call[path: "run"], because: body.reason ?? ""), call)
             },
-            .post("/runs/{run}/cancel", "cancelRun", "Cancels a run.", rule: .permission(.cancel)) {
+            .post(
+                "/runs/{run}/cancel",
+                "cancelRun",
+                "Cancels a run, and with 'undo' rolls it back.",
+                rule: .permission(.cancel)
+            ) {
                 (call, body: CancelBody) in
-                try await self.confirm(.cancel(run: call[path: "run"], because: body.reason ?? ""), call)
+                let (run, reason) = (call[path: "run"], body.reason ?? "")
+                return try await self.confirm(
+                    body.undo == true ? .undo(run: run, because: reason) : .cancel(run: run, because: reason),
+                    call
+                )
             },
             .post(
                 "/runs/{run}/settle",
@@ -220,7 +232,7 @@ extension WebAPI {
         Confirmation(message: try await self.control.perform(request, as: call.principal).text)
     }
 
-    private func confirm(_ request: OperatorRequest, _ call: APIRoute.Call) async throws -> Confirmation {
+    func confirm(_ request: OperatorRequest, _ call: APIRoute.Call) async throws -> Confirmation {
         Confirmation(message: try await self.control.perform(request, as: call.principal).text)
     }
 }

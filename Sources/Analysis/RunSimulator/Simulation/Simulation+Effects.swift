@@ -178,6 +178,8 @@ extension Simulation {
             self.note(.note, step: key, target: target, "in doubt: \(reason)")
         case .stopping(let reason): self.note(.note, "stopping: \(reason)")
         case .ignored(let ignored): self.record(ignored)
+        case .leftBehind(let leftovers): self.note(.note, "left behind: \(leftovers.text)")
+        case .tookDown, .returned, .paused, .unpaused, .reused: break
         }
     }
 

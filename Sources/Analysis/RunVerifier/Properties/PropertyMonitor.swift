@@ -102,7 +102,9 @@ struct PropertyMonitor: Hashable, Sendable {
             }
         case .settled(let key, let settlement, _):
             self.doubts.removeAll { $0.step == rules.places.step(key) && $0.target == settlement.target }
-        case .started, .refused, .resumed, .began, .ended, .voted, .notified, .clockReached, .triggerCleared: break
+        case .started, .refused, .resumed, .began, .ended, .voted, .notified, .clockReached, .undoRequested,
+            .pauseRequested, .continued, .triggerCleared:
+            break
         }
     }
 
@@ -169,7 +171,9 @@ struct PropertyMonitor: Hashable, Sendable {
         case .cleanupStopped(_, _, let channels):
             self.notify(channels: channels, rules)
             return []
-        case .targetEnded, .retrying, .waiting, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored: return []
+        case .targetEnded, .retrying, .waiting, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored, .tookDown,
+            .returned, .leftBehind, .paused, .unpaused, .reused:
+            return []
         }
     }
 

@@ -286,7 +286,7 @@ struct TraceReplay {
             self.addLine("'\(key)' \(outcome.rawValue)\(why)", line: self.line(of: key), importance: 3)
         case .left(let key, .skipped, _): self.addLine("'\(key)' is skipped", line: self.line(of: key), importance: 1)
         case .left, .targetEnded, .retrying, .waiting, .halted, .cleanupStopped, .chose, .voteCounted, .inDoubt,
-            .stopping, .ignored:
+            .stopping, .ignored, .tookDown, .returned, .leftBehind, .paused, .unpaused, .reused:
             break
         }
     }

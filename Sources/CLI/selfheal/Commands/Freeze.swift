@@ -12,7 +12,7 @@ struct FreezeCommand: AsyncParsableCommand {
         abstract: "Block all triggers and all commands that change something, until 'unfreeze'.",
         discussion: """
             The freeze applies to every run of this store, or with --cluster to one cluster, and survives restarts. \
-            A blocked step fails and follows its failure route. \
+            A blocked step fails and follows its failure route; with --pause, its run waits for 'unfreeze' instead. \
             Probes continue. Commands that are already running are not stopped; use 'selfheal \
             cancel' for that.
             """
@@ -23,6 +23,9 @@ struct FreezeCommand: AsyncParsableCommand {
         help: "The reason, which is shown wherever the freeze blocks something."
     )
     var because: String
+
+    @Flag(help: "Pause runs at their next change instead of failing them.")
+    var pause = false
 
     @OptionGroup var configuration: ConfigurationOption
 
@@ -38,10 +41,13 @@ struct FreezeCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let client = try self.remote.client() {
-            return try await client.confirm(["freeze"], FreezeBody(reason: self.because, cluster: self.cluster.name))
+            return try await client.confirm(
+                ["freeze"],
+                FreezeBody(reason: self.because, cluster: self.cluster.name, pause: self.pause ? true : nil)
+            )
         }
         try await OperatorOptions.send(
-            .freeze(because: self.because, cluster: self.cluster.name),
+            .freeze(because: self.because, cluster: self.cluster.name, pauses: self.pause),
             self.configuration,
             evenIfWrong: true
         )
@@ -49,7 +55,11 @@ struct FreezeCommand: AsyncParsableCommand {
 }
 
 struct Unfreeze: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "unfreeze", abstract: "Lift the freeze.")
+    static let configuration = CommandConfiguration(
+        commandName: "unfreeze",
+        abstract: "Lift the freeze.",
+        discussion: "This lifts the freezes of operators and of the daemon. The runs that they have paused continue."
+    )
 
     @OptionGroup var configuration: ConfigurationOption
 

@@ -77,15 +77,22 @@ struct Cancel: AsyncParsableCommand {
     )
     var because = ""
 
+    @Flag(help: "Also run the 'undo' of each completed step, in reverse order.")
+    var undo = false
+
     @OptionGroup var configuration: ConfigurationOption
 
     @OptionGroup var remote: ServerOption
 
     func run() async throws {
         if let client = try self.remote.client() {
-            return try await client.confirm(["runs", self.run, "cancel"], CancelBody(reason: self.because))
+            return try await client.confirm(
+                ["runs", self.run, "cancel"],
+                CancelBody(reason: self.because, undo: self.undo ? true : nil)
+            )
         }
-        let request = OperatorRequest.cancel(run: self.run, because: self.because)
+        let request: OperatorRequest =
+            self.undo ? .undo(run: self.run, because: self.because) : .cancel(run: self.run, because: self.because)
         let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
         let answer = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
             try await line.send(request)

@@ -58,6 +58,9 @@ struct Run: AsyncParsableCommand {
     )
     var anyway = false
 
+    @Flag(help: "Pause before each command, until you confirm it at the terminal or with 'selfheal resume RUN'.")
+    var step = false
+
     func run() async throws {
         if let client = try self.remote.client() {
             guard !self.dryRun, self.parameterFiles.isEmpty else {
@@ -66,15 +69,13 @@ struct Run: AsyncParsableCommand {
                 )
             }
             let parameters = try self.parameters.namedValues(of: "--param")
-            return try await client.run(
-                self.file,
-                RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway),
-                isQuiet: self.quiet
-            )
+            var options = RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway)
+            options.step = self.step ? true : nil
+            return try await client.run(self.file, options, isQuiet: self.quiet)
         }
         let (all, incomplete) = try await self.loadConfiguration()
         let configuration = try all.selectingOrExit(self.cluster.name)
-        let binding = try PreparedRun.load(
+        var binding = try PreparedRun.load(
             self.file,
             run: RunNaming.fresh(),
             parameters: self.parameters,
@@ -93,6 +94,7 @@ struct Run: AsyncParsableCommand {
             ).run()
             return
         }
+        binding.isStepwise = self.step ? true : nil
         let remoteSession = RemoteSession(configuration, isQuiet: self.quiet)
         if let setting = self.configuration.layers.firstEngineSetting, await remoteSession.isWatched() {
             Terminal.printMessage(
@@ -122,32 +124,6 @@ struct Run: AsyncParsableCommand {
             return (standalone, nil)
         }
         return self.dryRun ? (try self.configuration.load(), nil) : try await self.configuration.loadForRun()
-    }
-}
-
-struct Resume: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "resume",
-        abstract: "Continue an interrupted run.",
-        discussion:
-            "The result of each interrupted command comes from its receipt on the host, then from the step's 'verify', then from an operator."
-    )
-
-    @Argument(help: "The run's id, or a prefix of it. Defaults to the only unfinished run.")
-    var run: String?
-
-    @OptionGroup var configuration: ConfigurationOption
-
-    @Flag(help: "Print no progress.")
-    var quiet = false
-
-    func run() async throws {
-        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.load()
-        let session = try await LiveSession.open(configuration, isQuiet: self.quiet)
-        let duties = self.configuration.accompany(session.control)
-        defer { duties.cancel() }
-        let run = try await session.runToResume(self.run)
-        try await session.finish(run)
     }
 }
 

@@ -48,7 +48,8 @@ struct StatusText {
     ]
 
     private static let nextCommands = [
-        "waiting_for_approval": "approve", "in_doubt": "show", "ended_in_doubt": "show", "stopped": "show",
+        "waiting_for_approval": "approve", "paused": "resume", "in_doubt": "show", "ended_in_doubt": "show",
+        "stopped": "show",
     ]
 
     private var runs: [String] {

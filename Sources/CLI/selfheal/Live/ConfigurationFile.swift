@@ -120,6 +120,12 @@ struct ConfigurationOption: ParsableArguments {
         return try self.report(loaded).configuration
     }
 
+    /// Returns enough of the configuration to reach the engine's socket, without reporting errors.
+    func loadForSocket() -> SelfhealConfiguration? {
+        let loaded = try? self.loadFiles(leavingOutIncompleteChannels: true, needsCurrentNodes: false)
+        return loaded?.configuration ?? loaded?.partial
+    }
+
     /// Loads the configuration for a command that needs only the store.
     ///
     /// Errors in other sections are reported but are not fatal.

@@ -88,8 +88,12 @@ struct LiveSession {
     }
 
     func begin(_ binding: RunBinding, source: String) async throws {
+        try await self.begin(binding, text: TextFile.text(of: source))
+    }
+
+    func begin(_ binding: RunBinding, text: String) async throws {
         do {
-            try await self.engine.create(binding, source: TextFile.text(of: source))
+            try await self.engine.create(binding, source: text)
         } catch {
             try await self.fail(error)
         }
@@ -117,6 +121,23 @@ struct LiveSession {
         throw ExitCode.negativeResult
     }
 
+    /// Ends the pause of a run that the user has named, and exits if the run is paused and was not named.
+    func unpause(_ run: RunID, isNamed: Bool, skipping: Bool) async throws {
+        // A journal that cannot be read is reported when the run is driven.
+        let pause = (try? await self.engine.reach(run).machine())?.pause
+        guard skipping || pause?.isOnlyFrozen == false else {
+            return
+        }
+        let refusal = "run \(run) is paused: \(pause?.text ?? ""). \(pause?.remedy(for: run) ?? "")"
+        let answer =
+            isNamed ? try await self.control.answer(.resume(run: run.text, skips: skipping)) : .refused(refusal)
+        Terminal.printMessage(answer.text.printableLines)
+        guard answer.isDone else {
+            await self.control.close()
+            throw ExitCode.negativeResult
+        }
+    }
+
     /// Drives the run to its end and exits with its status.
     ///
     /// With `despiteDoubt`, the run starts even if an earlier run left a step in doubt.
@@ -124,11 +145,17 @@ struct LiveSession {
         await StoreState(configuration: self.engine.configuration).printFreezeNotice()
         let interrupts = self.listenForInterrupts(run)
         let asking = TerminalApprovals(control: self.control, run: run).start()
+        let stepping = TerminalPauses(
+            run: run,
+            machine: { [engine = self.engine] in try? await engine.reach(run).machine() },
+            answer: { [control = self.control] in try await control.answer($0) }
+        ).start()
         defer {
             for interrupt in interrupts {
                 interrupt.cancel()
             }
             asking?.cancel()
+            stepping?.cancel()
         }
         do {
             if let start = try await self.engine.start(of: run) {

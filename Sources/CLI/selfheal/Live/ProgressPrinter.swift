@@ -48,7 +48,12 @@ final class ProgressPrinter: RunObserver {
     }
 
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
-        self.print(run) { $0.lines(for: effect, at: moment) }
+        switch effect {
+        // Without these lines, a quiet run would seem to hang, or to have left nothing behind.
+        case .note(.paused), .note(.leftBehind):
+            self.print(run, evenIfQuiet: true) { $0.lines(for: effect, at: moment) }
+        default: self.print(run) { $0.lines(for: effect, at: moment) }
+        }
     }
 
     func printed(_ output: CommandOutput, in run: RunID) {
@@ -79,7 +84,7 @@ final class ProgressPrinter: RunObserver {
         }
     }
 
-    private func print(_ run: RunID, _ lines: (inout Timeline) -> [Timeline.Line]) {
+    private func print(_ run: RunID, evenIfQuiet: Bool = false, _ lines: (inout Timeline) -> [Timeline.Line]) {
         let texts = self.state.withLock { state in
             var timeline = state.timeline ?? Timeline(of: run, width: Terminal.width(of: STDERR_FILENO))
             state.timeline = nil
@@ -92,7 +97,7 @@ final class ProgressPrinter: RunObserver {
                 return self.coloured(line.text(since: start).printableLines, line.weight)
             }
         }
-        guard !self.isQuiet else {
+        guard !self.isQuiet || evenIfQuiet else {
             return
         }
         for text in texts {

@@ -35,12 +35,14 @@ final class RemoteSession: Sendable {
     private struct ViewerTasks {
         var interrupts: [any DispatchSourceSignal] = []
         var asking: Task<Void, Never>?
+        var stepping: Task<Void, Never>?
 
         func leave() {
             for interrupt in self.interrupts {
                 interrupt.cancel()
             }
             self.asking?.cancel()
+            self.stepping?.cancel()
         }
     }
 
@@ -65,6 +67,12 @@ final class RemoteSession: Sendable {
             isAnyway: isAnyway
         )
         order.cluster = binding.inventory.home
+        order.isStepwise = binding.isStepwise ?? false
+        try await self.submit(order)
+    }
+
+    /// Submits an order and follows its run, as ``submitToDaemon(_:source:isAnyway:)`` does.
+    func submit(_ order: ManualRunOrder) async throws {
         var viewerTasks = ViewerTasks()
         defer { viewerTasks.leave() }
         var isTaken = true
@@ -100,6 +108,11 @@ final class RemoteSession: Sendable {
             self.began(binding, freeze)
             viewerTasks.interrupts = self.listenForInterrupts(binding.run)
             viewerTasks.asking = self.approvals(of: binding.run).start()
+            viewerTasks.stepping = TerminalPauses(
+                run: binding.run,
+                machine: { self.machine.withLock { $0 } },
+                answer: { try await self.line.send($0) }
+            ).start()
         case .happened(let kind, let moment, let body):
             try self.happened(EventRecord(kind: kind, at: moment, body: Array(body.utf8)))
         case .printed(let effect, let isError, let text):

@@ -90,7 +90,15 @@ extension RemoteClient {
 
     /// Starts a run and follows it to its end; the run continues if this command is interrupted.
     func run(_ runbook: String, _ options: RunOptions, isQuiet: Bool) async throws {
-        var entry: RunEntry = try await self.post(["runbooks", Self.name(of: runbook), "start"], options)
+        try await self.follow(
+            try await self.post(["runbooks", Self.name(of: runbook), "start"], options),
+            isQuiet: isQuiet
+        )
+    }
+
+    /// Follows a run that has just been started, and exits with its status.
+    func follow(_ started: RunEntry, isQuiet: Bool) async throws {
+        var entry = started
         Terminal.printMessage("run \(entry.run): \(entry.runbook); it continues without this terminal")
         var shown = 0
         while true {

@@ -189,6 +189,8 @@ package struct Freeze: Hashable, Sendable, Codable {
     package var since: Instant
     /// The name of the frozen cluster, or `nil` if the freeze applies to all.
     package var cluster: String?
+    /// Whether it pauses a run at its next change, which otherwise fails; `nil` means `false`.
+    package var isPausing: Bool?
 
     package init(by: PersonName, because: String, since: Instant, cluster: String? = nil) {
         self.cluster = cluster
@@ -211,6 +213,7 @@ package struct Freeze: Hashable, Sendable, Codable {
         case because = "because"
         case since = "since"
         case cluster = "cluster"
+        case isPausing = "isPausing"
     }
 }
 

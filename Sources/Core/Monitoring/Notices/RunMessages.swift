@@ -59,7 +59,9 @@ package struct RunMessages: Sendable {
                 // The pages of a triggered run are resolved when its problem closes.
                 let isOver = self.binding.incident == nil && !self.remarks.needsOperator(outcome)
                 let kind: OutboxMessage.Kind = isOver ? .runHealed : .runEnded
-                let text = "Run \(run) ended as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
+                let text =
+                    "Run \(run) ended as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
+                    + effects.leftoversText(of: run, outcome)
                 self.followUp(kind, id: "\(run)-ended", step: nil, text, at: moment, &changes)
             case .note(.cleanupStopped(let step, let reason, let own)):
                 let channels = own + self.routes.channels.filter { !own.contains($0) }
@@ -67,9 +69,29 @@ package struct RunMessages: Sendable {
                 let id = NoticeID("\(run)-\(step)-cleanup")
                 let notice = Notice(id: id, step: step, channels: channels, severity: .critical, message: text)
                 self.add(self.message(notice, at: moment), to: channels, &changes)
+            case .note(.paused(let report)): self.remind(of: report, at: moment, &changes)
             case .observe, .probe, .act, .inquire, .stop, .note: break
             }
         }
+    }
+
+    /// Reminds people of a pause, and notifies them at once of one that no operator has caused.
+    private func remind(of report: PauseReport, at moment: Instant, _ changes: inout OutboxChanges) {
+        let run = self.binding.run
+        let state: String
+        switch report.occasion {
+        case .began where [.freeze, .question, .approval].contains(report.pauses.last?.cause): state = "is paused"
+        case .reminder: state = "has been paused for \(moment.elapsed(since: report.since).rounded)"
+        case .began, .repeated: return
+        }
+        let notice = Notice(
+            id: NoticeID("\(run)-paused-\(moment.milliseconds)"),
+            step: nil,
+            channels: self.routes.channels.isEmpty ? self.binding.plan.failureChannels : self.routes.channels,
+            severity: report.stopped.isEmpty ? .warning : .critical,
+            message: "Run \(run) of '\(self.binding.plan.runbook)' \(state): \(report.text). \(report.remedy(for: run))"
+        )
+        self.add(self.message(notice, at: moment), to: notice.channels, &changes)
     }
 
     /// Returns the message of a notice of this run, with a link to the run's page.

@@ -83,7 +83,9 @@ package struct VoteMismatch: Hashable, Sendable {
             case .observed(let request, _, _), .probed(let request, _, _): self.requests.contains(request)
             case .began(let action, _), .ended(let action, _, _): self.actions.contains(action)
             case .notified(let notice, _, _): notice.isApprovalRequest || self.notices.contains(notice)
-            case .started, .refused, .resumed, .voted, .clockReached, .cancelRequested, .settled, .triggerCleared: true
+            case .started, .refused, .resumed, .voted, .clockReached, .cancelRequested, .settled, .undoRequested,
+                .pauseRequested, .continued, .triggerCleared:
+                true
             }
         }
     }

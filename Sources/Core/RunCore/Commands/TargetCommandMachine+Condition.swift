@@ -7,6 +7,9 @@ import RunVocabulary
 /// Checks `require` right before the action, and serializes the targets.
 extension TargetCommandMachine {
     mutating func check(_ step: StepMachine, _ context: inout RunContext) {
+        guard !self.waitsForPause(step, &context) else {
+            return
+        }
         guard let requirement = step.planned.state.require else {
             self.act(step, &context)
             return

@@ -93,6 +93,7 @@ extension TargetCommandMachine {
                 self.giveUp(proof, step, &context)
                 return
             }
+        case .holds where proof.isOfEarlierRun: return self.adoptEarlierWork(step, &context)
         case .holds:
             self.finish(.succeeded, reason: proof.doubt.map { "\($0.reason); verified" }, step, &context)
             return
@@ -117,6 +118,9 @@ extension TargetCommandMachine {
     ///
     /// An action in doubt whose effect was seen to be absent did not happen, unless it may still run.
     private mutating func giveUp(_ proof: PendingVerification, _ step: StepMachine, _ context: inout RunContext) {
+        guard !proof.isOfEarlierRun else {
+            return self.askAfterFailedCheck(of: proof.act.value, proof.last, step, &context)
+        }
         guard let doubt = proof.doubt else {
             let reason = "done, but not verified: \(proof.last)"
             if step.planned.mayBeResent {
@@ -144,7 +148,7 @@ extension TargetCommandMachine {
 
 extension Expression {
     /// Whether it holds only if the result differs from an earlier step's, as when it compares boot ids.
-    fileprivate var expectsChange: Bool {
+    var expectsChange: Bool {
         func reads(_ node: CELNode, _ isMeant: (String) -> Bool) -> Bool {
             self.cel.part(node).freeNames.contains(where: isMeant)
         }

@@ -19,7 +19,7 @@ extension TargetCommandMachine {
             }
         case .acting(_, hasBegun: false) where self.isStopping:
             self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
-        case .queued, .checking, .verifying, .betweenProofs, .resting, .undecided:
+        case .queued, .paused, .confirmingStop, .checking, .verifying, .betweenProofs, .resting, .undecided:
             self.isStopping ? self.stop(step, &context) : self.reportProgress(step, &context)
         case .acting, .idle, .over, .skippedByHalt: self.reportProgress(step, &context)
         }
@@ -43,7 +43,8 @@ extension TargetCommandMachine {
                 self.noteWait(for: doubt, step, &context)
             }
         case .queued: self.check(step, &context)
-        case .idle, .betweenProofs, .resting, .over, .skippedByHalt: break
+        case .confirmingStop: self.begin(step, &context)
+        case .idle, .paused, .betweenProofs, .resting, .over, .skippedByHalt: break
         }
     }
 }

@@ -10,7 +10,7 @@ extension TargetCommandMachine {
         switch self.phase {
         case .undecided(let act, _): act.value.effect
         case .verifying(let proof, _), .betweenProofs(let proof, _): proof.doubt == nil ? nil : proof.act.value.effect
-        case .idle, .queued, .checking, .acting, .resting, .over, .skippedByHalt: nil
+        case .idle, .queued, .paused, .confirmingStop, .checking, .acting, .resting, .over, .skippedByHalt: nil
         }
     }
 
@@ -59,6 +59,8 @@ extension TargetCommandMachine {
             fingerprint.mix(outcome.rawValue)
         case .queued: fingerprint.mix(9)
         case .skippedByHalt: fingerprint.mix(10)
+        case .paused: fingerprint.mix(13)
+        case .confirmingStop: fingerprint.mix(14)
         }
     }
 

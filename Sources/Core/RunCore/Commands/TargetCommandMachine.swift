@@ -25,6 +25,10 @@ struct TargetCommandMachine: Hashable, Sendable {
         case idle
         /// Waits until no other command is in progress.
         case queued
+        /// Waits for the end of the run's pause, with the digest of the command if the pause asks about it.
+        case paused(asking: String?)
+        /// Waits for the facts that show whether the earlier run's stop still holds.
+        case confirmingStop(RequestID)
         /// Waits for the facts that `require` reads.
         case checking(RequestID)
         case acting(CopyOnWriteBox<Action>, hasBegun: Bool)
@@ -61,24 +65,30 @@ struct TargetCommandMachine: Hashable, Sendable {
         var isKnown = false
         /// Whether a passing check would not show that the action happened, because the old process may pass it too.
         var needsFailure = false
+        /// Whether the run that this one retries has sent the action.
+        var isOfEarlierRun = false
     }
 
     let target: NodeName?
     private(set) var phase: Phase = .idle
     var attempt = 0
     /// When the first attempt began.
-    private(set) var firstAt: Instant?
-    /// The number of attempts that an engine crash kept from being sent.
+    var firstAt: Instant?
+    /// The number of attempts that an engine crash or a freeze kept from being sent.
     ///
     /// They do not count as tries.
     private(set) var unsent = 0
     /// Whether the current command was started before an engine restart.
     var isInquiring = false
-    private(set) var report: CopyOnWriteBox<CommandReport>?
-    private var lastAct: CopyOnWriteBox<Action>?
+    var report: CopyOnWriteBox<CommandReport>?
+    private(set) var lastAct: CopyOnWriteBox<Action>?
     private(set) var isStopping = false
     /// Whether any attempt completed successfully, even if its effect was not verified.
-    private(set) var wasDone = false
+    var wasDone = false
+    /// Whether any attempt may have reached the target.
+    private(set) var mayHaveRun = false
+    /// The digest of the command that an operator has released from a pause.
+    var released: String?
 
     /// The number of bytes kept of each stream.
     private let outputLimit: Int
@@ -91,7 +101,9 @@ struct TargetCommandMachine: Hashable, Sendable {
     var isOver: Bool {
         switch self.phase {
         case .over, .skippedByHalt: true
-        case .idle, .queued, .checking, .acting, .verifying, .betweenProofs, .resting, .undecided: false
+        case .idle, .queued, .paused, .confirmingStop, .checking, .acting, .verifying, .betweenProofs, .resting,
+            .undecided:
+            false
         }
     }
 
@@ -101,7 +113,10 @@ struct TargetCommandMachine: Hashable, Sendable {
 
     /// Whether nothing was sent to the target.
     var isUntouched: Bool {
-        self.attempt == 0 && (self.phase == .queued || self.phase == .skippedByHalt || self.phase == .idle)
+        if case .paused = self.phase {
+            return self.attempt == self.unsent
+        }
+        return self.attempt == 0 && (self.phase == .queued || self.phase == .skippedByHalt || self.phase == .idle)
     }
 
     var outcome: Outcome? {
@@ -135,7 +150,9 @@ struct TargetCommandMachine: Hashable, Sendable {
     var wakeAt: Instant? {
         switch self.phase {
         case .resting(let until), .betweenProofs(_, let until): until
-        case .idle, .queued, .checking, .acting, .verifying, .undecided, .over, .skippedByHalt: nil
+        case .idle, .queued, .paused, .confirmingStop, .checking, .acting, .verifying, .undecided, .over,
+            .skippedByHalt:
+            nil
         }
     }
 
@@ -149,10 +166,10 @@ struct TargetCommandMachine: Hashable, Sendable {
             return
         }
         switch phase {
-        case .checking, .acting, .verifying, .betweenProofs, .undecided:
+        case .checking, .confirmingStop, .acting, .verifying, .betweenProofs, .undecided:
             context.place(self.name(step), .inProgress)
         case .queued: context.place(self.name(step), .queued)
-        case .idle, .resting, .over, .skippedByHalt: context.place(self.name(step), nil)
+        case .idle, .paused, .resting, .over, .skippedByHalt: context.place(self.name(step), nil)
         }
     }
 
@@ -170,7 +187,9 @@ struct TargetCommandMachine: Hashable, Sendable {
     }
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) {
-        self.check(step, &context)
+        if !self.reuseEarlierWork(step, &context) {
+            self.check(step, &context)
+        }
     }
 
     mutating func handle(_ event: RunEvent, _ step: StepMachine, _ context: inout RunContext) {
@@ -187,6 +206,8 @@ struct TargetCommandMachine: Hashable, Sendable {
             if case .checking(answered) = self.phase {
                 context.observe(reports, answering: answered)
                     ? self.checkRequirement(step, &context) : self.check(step, &context)
+            } else if case .confirmingStop(answered) = self.phase {
+                self.judgeEarlierStop(reports, step, &context)
             }
         case .probed(let answered, let reports, _):
             if case .verifying(let proof, answered) = self.phase {
@@ -219,7 +240,10 @@ struct TargetCommandMachine: Hashable, Sendable {
             {
                 self.settle(act, settlement, step, &context)
             }
-        case .started, .refused, .resumed, .voted, .notified, .cancelRequested, .triggerCleared: break
+        case .continued: self.continueAfterPause(step, &context)
+        case .started, .refused, .resumed, .voted, .notified, .cancelRequested, .undoRequested, .pauseRequested,
+            .triggerCleared:
+            break
         }
     }
 
@@ -264,7 +288,8 @@ struct TargetCommandMachine: Hashable, Sendable {
                 self.finish(.cancelled, reason: "stopped before it was verified", step, &context)
             }
         case .undecided(_, let doubt): self.finish(.inDoubt, reason: doubt.reason, step, &context)
-        case .idle, .queued, .checking, .resting: self.finish(.cancelled, reason: nil, step, &context)
+        case .idle, .queued, .paused, .confirmingStop, .checking, .resting:
+            self.finish(.cancelled, reason: nil, step, &context)
         case .over, .skippedByHalt: break
         }
     }
@@ -272,39 +297,64 @@ struct TargetCommandMachine: Hashable, Sendable {
     // MARK: Action
 
     mutating func act(_ step: StepMachine, _ context: inout RunContext) {
-        guard let action = step.planned.acting else {
+        guard !self.waitsForPause(step, &context) else {
+            return
+        }
+        let act: Action
+        switch self.nextAction(step, context) {
+        case .action(let next): act = next
+        case .refused(let reason):
+            self.attempt += 1
+            return self.finish(.refused, reason: reason, step, &context)
+        }
+        guard !self.asksBeforeSending(act, step, &context) else {
             return
         }
         self.attempt += 1
         self.firstAt = self.firstAt ?? context.now
-        let effect = EffectID(run: context.binding.run, step: step.key, target: self.target, attempt: self.attempt)
+        let held = CopyOnWriteBox(act)
+        self.move(to: .acting(held, hasBegun: false), step, &context)
+        self.isInquiring = false
+        self.lastAct = held
+        context.takeDown(self.target, by: step)
+        context.ask(for: .act(act))
+    }
+
+    enum NextAction {
+        case action(Action)
+        case refused(String)
+    }
+
+    /// Returns the next attempt, with the values that are known now.
+    func nextAction(_ step: StepMachine, _ context: RunContext) -> NextAction {
+        guard let action = step.planned.acting else {
+            preconditionFailure("only commands and requests have lanes")
+        }
         switch ActionRendering.render(step.planned.state.action, on: self.target, context) {
-        case .refused(let reason): self.finish(.refused, reason: reason, step, &context)
+        case .refused(let reason): return .refused(reason)
         case .command(let command, let summary):
             let setting: Action.Setting
             switch ActionRendering.setting(of: step.planned.state.action, on: self.target, context) {
-            case .refused(let reason): return self.finish(.refused, reason: reason, step, &context)
+            case .refused(let reason): return .refused(reason)
             case .setting(let known): setting = known
             }
-            let act = Action(
-                effect: effect,
-                step: step.key,
-                target: self.target,
-                attempt: self.attempt,
-                command: command,
-                summary: summary,
-                effectClass: action.effect,
-                repeating: action.repeating,
-                timeout: step.timeout ?? action.timeout,
-                setting: setting,
-                outputLimit: self.outputLimit,
-                requestedAt: context.now
+            let attempt = self.attempt + 1
+            return .action(
+                Action(
+                    effect: EffectID(run: context.binding.run, step: step.key, target: self.target, attempt: attempt),
+                    step: step.key,
+                    target: self.target,
+                    attempt: attempt,
+                    command: command,
+                    summary: summary,
+                    effectClass: action.effect,
+                    repeating: action.repeating,
+                    timeout: step.timeout ?? action.timeout,
+                    setting: setting,
+                    outputLimit: self.outputLimit,
+                    requestedAt: context.now
+                )
             )
-            let held = CopyOnWriteBox(act)
-            self.move(to: .acting(held, hasBegun: false), step, &context)
-            self.isInquiring = false
-            self.lastAct = held
-            context.ask(for: .act(act))
         }
     }
 
@@ -315,6 +365,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         _ context: inout RunContext
     ) {
         self.report = CopyOnWriteBox(report)
+        self.mayHaveRun = self.mayHaveRun || !report.wasNeverSent
+        self.released = report.isDeferred ? self.released : nil
         let act = held.value
         if act.effectClass.isMutating {
             context.invalidateFacts()
@@ -330,6 +382,13 @@ struct TargetCommandMachine: Hashable, Sendable {
         case .signalled(let name): self.fail(.failed, reason: "ended by signal \(name)", step, &context)
         case .timedOut: self.fail(.timedOut, reason: "not done within \(act.timeout); it was stopped", step, &context)
         case .stopped: self.finish(.cancelled, reason: "stopped", step, &context)
+        case .notSent(let reason) where report.isDeferred && !self.isStopping:
+            self.unsent += 1
+            if !self.mayHaveRun {
+                context.leaveAlone(self.target, by: step)
+            }
+            context.add(Pause(.freeze, reason: reason))
+            self.move(to: .paused(asking: nil), step, &context)
         case .notSent(let reason) where self.isInquiring && !self.isStopping:
             self.resend(reason, step, &context)
         case .notSent(let reason): self.fail(.failed, reason: "not sent: \(reason)", step, &context)
@@ -446,6 +505,11 @@ struct TargetCommandMachine: Hashable, Sendable {
         if outcome == .inDoubt || outcome == .succeeded, step.planned.isMutating {
             context.leave(step.key, on: self.target, inDoubt: outcome == .inDoubt ? reason ?? "" : nil)
         }
+        if !self.mayHaveRun, !self.wasDone {
+            context.leaveAlone(self.target, by: step)
+        }
+        context.settle(self.target, after: step, outcome, wasDone: self.wasDone)
+        self.recordWork(step, &context)
         context.note(.targetEnded(step.key, self.target, outcome, reason: reason))
     }
 }

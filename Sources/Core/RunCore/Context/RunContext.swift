@@ -27,6 +27,18 @@ struct RunContext: Hashable, Sendable {
     var isSealing = false
     /// The actions that can be undone, in execution order.
     var undoable: [UndoEntry] = []
+    /// Whether an operator has cancelled the run with an undo.
+    var isRollingBack = false
+    /// The steps whose cleanup did not succeed.
+    var undoneCleanup: [StepKey] = []
+    var stopped = StoppedNodes()
+    /// `nil` unless the run is paused.
+    var pause: CopyOnWriteBox<PauseMachine>?
+    /// Set only while the steps handle the end of a pause.
+    var endedPause: CopyOnWriteBox<PauseMachine.Ending>?
+    var grants: [CopyOnWriteBox<Grant>] = []
+    /// `nil` unless the run is a retry, or is replayed to prepare one.
+    var work: CopyOnWriteBox<WorkLog>?
     /// The actions that ended in doubt and are unresolved.
     ///
     /// An operator must resolve any that remain when the run ends.
@@ -47,6 +59,7 @@ struct RunContext: Hashable, Sendable {
     init(binding: RunBinding, digest: String? = nil) {
         self.pinned = SharedBinding(binding)
         self.bindingDigest = digest
+        self.work = binding.retry.map { CopyOnWriteBox(WorkLog(after: $0)) }
     }
 
     var binding: RunBinding {
@@ -402,6 +415,7 @@ extension RunContext {
     /// Counters, absolute times and facts that would be probed again are omitted.
     func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance, _ live: PlanRelevance.Live) {
         self.mixUndoable(into: &fingerprint, view)
+        self.stopped.mix(into: &fingerprint, canAct: live.canAct)
         if view.readsReason {
             fingerprint.mix(self.failedStep)
             fingerprint.mix(self.reason)

@@ -137,7 +137,7 @@ extension StepMachine {
     /// Timers of this step, without those of the steps inside it.
     fileprivate var ownTimers: [Instant] {
         switch self.phase {
-        case .guarding, .preparing, .probing, .notifying, .over: []
+        case .paused, .guarding, .preparing, .probing, .notifying, .over: []
         case .watching(let watch): watch.value.wakeAt.map { [$0] } ?? []
         case .commanding(let command): command.wakeUps
         case .asking(let gate): [gate.gate.deadline]
@@ -150,12 +150,12 @@ extension StepMachine {
     /// Whether the step has evaluated its entry expressions.
     var isWorking: Bool {
         switch self.phase {
-        case .guarding, .preparing, .over: false
+        case .paused, .guarding, .preparing, .over: false
         case .probing, .watching, .commanding, .asking, .notifying, .pausing, .looping, .branching, .calling: true
         }
     }
 
-    fileprivate var calledDeadline: Instant? {
+    var calledDeadline: Instant? {
         if case .calling(let call) = self.phase { call.value.openDeadline } else { nil }
     }
 
@@ -163,7 +163,9 @@ extension StepMachine {
         switch self.phase {
         case .watching(let watch): watch.value.verifyDeadline.map { [$0] } ?? []
         case .commanding(let command): command.verifyDeadline
-        case .guarding, .preparing, .probing, .notifying, .asking, .pausing, .looping, .branching, .calling, .over: []
+        case .paused, .guarding, .preparing, .probing, .notifying, .asking, .pausing, .looping, .branching, .calling,
+            .over:
+            []
         }
     }
 
@@ -214,6 +216,7 @@ extension StepMachine {
             fingerprint.mix(9)
             loop.value.mix(into: &fingerprint, view, live, areItemsRead: readLater.contains(.items), context)
         case .over: fingerprint.mix(10)
+        case .paused: fingerprint.mix(13)
         case .branching(let branches):
             fingerprint.mix(11)
             branches.value.mix(into: &fingerprint, view, context)

@@ -27,6 +27,11 @@ struct CallMachine: Hashable, Sendable {
         guard case .call(let action) = step.planned.state.action else {
             return nil
         }
+        guard !context.skipsFinished(step.key, body: action.regions.main) else {
+            var completion = StepCompletion(.succeeded)
+            completion.runOutcome = .succeeded
+            return completion
+        }
         let frame = Frame(of: action, in: context) { [context] in context.evaluate($0) }
         if let reason = Self.refusal(of: frame, action, context) {
             return StepCompletion(.refused, reason: reason)

@@ -49,6 +49,7 @@ struct LoopMachine: Hashable, Sendable {
                 reason: context.wording("the list is empty", firstRelease: "there is nothing to do it for")
             )
         }
+        context.work?.value.name(iterationsOf: step.key, self.elements)
         return self.fill(step, &context)
     }
 
@@ -131,7 +132,9 @@ struct LoopMachine: Hashable, Sendable {
             return
         }
         switch ending {
-        case .completed: self.outcomes[index] = .succeeded
+        case .completed:
+            self.outcomes[index] = .succeeded
+            context.work?.value.finish(StepKey("\(step.key)[\(index)]"))
         case .cancelled: self.outcomes[index] = .cancelled
         case .finished(let outcome, let reason):
             self.outcomes[index] = .succeeded
@@ -160,6 +163,10 @@ struct LoopMachine: Hashable, Sendable {
         while self.running.count < width, self.mayBegin(action) {
             let index = self.next
             self.next += 1
+            if context.work != nil, context.skipsFinished(StepKey("\(step.key)[\(index)]"), body: action.body) {
+                self.outcomes[index] = .succeeded
+                continue
+            }
             var variables: NamedValues = [:]
             variables.set(action.name, to: self.elements[index], sealed: self.sealedElements?[index])
             var sequence = SequenceMachine(

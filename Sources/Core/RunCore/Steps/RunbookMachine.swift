@@ -12,8 +12,8 @@ import RunVocabulary
 ///                 └ cancel ─────────────────────────────────────────┘
 /// ```
 ///
-/// *Undoing* is skipped unless `on_failure` has `undo: true`. `finally` runs at every end and cannot be stopped. A
-/// caller never undoes these cleanup actions.
+/// *Undoing* is skipped unless `on_failure` has `undo: true`. A cancel with an undo passes through it, and not through
+/// `on_failure`. `finally` runs at every end and cannot be stopped. A caller never undoes these cleanup actions.
 struct RunbookMachine: Hashable, Sendable {
     enum Move: Hashable, Sendable {
         case enter
@@ -47,7 +47,8 @@ struct RunbookMachine: Hashable, Sendable {
     ///
     /// After the main list, it includes that list's results.
     private var outer: Scope
-    private let startedAt: Instant
+    /// The start of its deadline, which a pause moves forward.
+    private var startedAt: Instant
     private var stage: Stage = .ready
     /// The outcome to report once `on_failure` and `finally` have run.
     private var verdict: RunOutcome = .succeeded
@@ -74,6 +75,9 @@ struct RunbookMachine: Hashable, Sendable {
     }
 
     mutating func handle(_ event: RunEvent, _ context: inout RunContext) -> Ending? {
+        if case .continued = event {
+            self.startedAt = context.excludingPause(from: self.startedAt)
+        }
         if case .clockReached = event, self.hasPassedDeadline(context) {
             self.isDeadlineEnforced = true
             self.announceStop(Self.deadlineReason, &context)
@@ -151,13 +155,11 @@ struct RunbookMachine: Hashable, Sendable {
         }
     }
 
+    /// The next timer of its steps, without deadlines.
     var wakeAt: Instant? {
         switch self.stage {
-        case .main(let sequence):
-            let deadline = self.isCancelled || self.isDeadlineEnforced ? nil : self.deadline
-            return [sequence.value.wakeAt, deadline].compactMap { $0 }.min()
+        case .main(let sequence), .onFailure(let sequence), .finally(let sequence): return sequence.value.wakeAt
         case .undoing(let undo): return undo.value.wakeAt
-        case .onFailure(let sequence), .finally(let sequence): return sequence.value.wakeAt
         case .ready, .over: return nil
         }
     }
@@ -220,21 +222,30 @@ struct RunbookMachine: Hashable, Sendable {
             return self.enterFinally(&context)
         case .cancelled where self.isCancelled:
             self.verdict = .cancelled
-            return self.enterFinally(&context)
+            return self.endCancelled(&context)
         case .failed(let key, let outcome, let why) where self.isCancelled || self.isDeadlineEnforced:
             // Report the doubt in addition to the reason for stopping.
             context.reason += "; \(key) is \(outcome.rawValue): \(why)"
             self.isInDoubt = outcome == .inDoubt
             self.verdict = self.isCancelled ? .cancelled : .failed
-            return self.isCancelled ? self.enterFinally(&context) : self.enterUndoing(&context)
+            return self.isCancelled ? self.endCancelled(&context) : self.enterUndoing(&context)
         case .failed, .cancelled:
             self.verdict = .failed
             return self.enterUndoing(&context)
         }
     }
 
+    private mutating func endCancelled(_ context: inout RunContext) -> Ending? {
+        guard context.isRollingBack else {
+            return self.enterFinally(&context)
+        }
+        // A second cancel may stop the undo.
+        self.isCancelled = false
+        return self.enterUndoing(&context)
+    }
+
     private mutating func enterUndoing(_ context: inout RunContext) -> Ending? {
-        guard self.regions.undoes else {
+        guard self.regions.undoes || self.verdict == .cancelled else {
             return self.enterOnFailure(&context)
         }
         let mine = context.undoable.filter { $0.key.text.hasPrefix(self.prefix) }
@@ -253,8 +264,9 @@ struct RunbookMachine: Hashable, Sendable {
             let call = StepKey(String(self.prefix.dropLast()))
             context.undoable.append(UndoEntry(halfUndone: call, self.regions.main, because: reason))
         }
+        let isFailure = self.verdict != .cancelled
         switch ending {
-        case .completed: return self.enterOnFailure(&context)
+        case .completed: return isFailure ? self.enterOnFailure(&context) : self.enterFinally(&context)
         case .stopped(let reason) where self.isCancelled:
             context.reason += "; \(reason)"
             self.verdict = .cancelled
@@ -351,7 +363,7 @@ struct RunbookMachine: Hashable, Sendable {
     }
 
     private func hasPassedDeadline(_ context: RunContext) -> Bool {
-        guard case .main = self.stage, !self.isCancelled, !self.isDeadlineEnforced else {
+        guard case .main = self.stage, !self.isCancelled, !self.isDeadlineEnforced, !context.isPaused else {
             return false
         }
         return self.deadline.map { context.now >= $0 } ?? false

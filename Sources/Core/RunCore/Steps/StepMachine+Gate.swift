@@ -75,6 +75,7 @@ extension StepMachine {
         case .granted(let people):
             context.note(.voteCounted(self.key, vote, have: people.count, needed: gate.gate.needed))
             context.approve(gate.gate.touches)
+            context.keepGrant(of: gate, at: self.planned)
             return self.closeGate(.granted(Approval(people: people, inputs: gate.agreed)), &context)
         case .denied(let person): return self.closeGate(.denied(by: person, comment: vote.comment), &context)
         case .tooLate: return self.closeGate(.silence, &context)

@@ -43,8 +43,11 @@ extension StepMachine {
             self.phase = .over
             let completion = self.move(&call.value, move, &context)
             self.phase = .calling(call)
+            if completion?.runOutcome == .succeeded {
+                context.work?.value.finish(self.key)
+            }
             return self.adjusted(completion)
-        case .guarding, .preparing, .probing, .asking, .notifying, .pausing, .over: return nil
+        case .paused, .guarding, .preparing, .probing, .asking, .notifying, .pausing, .over: return nil
         }
     }
 
@@ -128,7 +131,7 @@ extension StepMachine {
             self.phase = .over
             call.value.markStopping(context)
             self.phase = .calling(call)
-        case .guarding, .preparing, .probing, .watching, .asking, .notifying, .pausing, .over: break
+        case .paused, .guarding, .preparing, .probing, .watching, .asking, .notifying, .pausing, .over: break
         }
     }
 

@@ -85,6 +85,11 @@ extension StepMachine {
             if let reason = context.refusal(of: nodes, at: self.state) {
                 return StepCompletion(.refused, reason: reason)
             }
+            if self.planned.isMutating, context.work != nil, !self.planned.isReversal(in: context.plan),
+                !self.key.isFailureHandling
+            {
+                context.work?.value.begin(self.key, on: nodes)
+            }
             var command = CommandMachine(
                 targets: action.targets == nil ? [nil] : nodes,
                 outputLimit: context.outputShare(of: nodes.count, in: self.planned.state)

@@ -18,6 +18,8 @@ import RunVocabulary
 /// event if the facts are fresh. *Working* depends on the verb.
 struct StepMachine: Hashable, Sendable {
     enum Phase: Hashable, Sendable {
+        /// Waits for the end of the run's pause.
+        case paused
         /// Waits for the facts that `when` reads.
         case guarding(RequestID)
         /// Waits for the facts that the verb's own expressions read.
@@ -46,7 +48,8 @@ struct StepMachine: Hashable, Sendable {
 
     let key: StepKey
     let planned: PlannedStep
-    private let enteredAt: Instant
+    /// The start of its deadline, which a pause moves forward.
+    private var enteredAt: Instant
     var phase: Phase = .over
     /// The timeout and pause, if they are computed when the step starts.
     private(set) var timeout: Milliseconds?
@@ -71,6 +74,12 @@ struct StepMachine: Hashable, Sendable {
     // MARK: Entry and exit
 
     mutating func enter(_ context: inout RunContext) -> StepCompletion? {
+        // A paused run still reports a failure, and still ends.
+        guard !context.isPaused || self.planned.verb == "notify" || self.planned.verb == "finish" else {
+            self.phase = .paused
+            return nil
+        }
+        context.recordEntry(of: self.key)
         guard let guardExpression = self.planned.state.when else {
             return self.prepare(&context)
         }
@@ -83,14 +92,16 @@ struct StepMachine: Hashable, Sendable {
     }
 
     mutating func handle(_ event: RunEvent, _ context: inout RunContext) -> StepCompletion? {
-        if case .clockReached = event, self.stopping == nil, let deadline = self.deadline,
-            context.now >= deadline
-        {
+        if case .continued = event {
+            self.enteredAt = context.excludingPause(from: self.enteredAt)
+        }
+        if case .clockReached = event, self.hasPassedDeadline(context) {
             return self.stop(as: .timedOut, reason: "its deadline passed", &context)
         }
         switch self.phase {
         case .watching, .commanding, .looping, .branching, .calling: return self.moveNested(.handle(event), &context)
         case .over: return nil
+        case .paused: return context.isPaused ? nil : self.enter(&context)
         case .guarding(let request):
             guard case .observed(request, let reports, _) = event else {
                 return nil
@@ -105,7 +116,7 @@ struct StepMachine: Hashable, Sendable {
             guard case .probed(request, let reports, _) = event else {
                 return nil
             }
-            return self.finishProbe(order, reports, context)
+            return self.finishProbe(order, context.applyingBaselines(to: reports, of: self.key), context)
         case .notifying(let notice):
             guard case .notified(notice.id, let deliveries, _) = event else {
                 return nil
@@ -153,7 +164,7 @@ struct StepMachine: Hashable, Sendable {
             self.stopping = outcome == .cancelled ? stop : self.stopping
             switch self.phase {
             case .looping, .branching, .calling: return context.isCancelling ? self.moveNested(.stop, &context) : nil
-            case .guarding, .preparing, .probing, .watching, .commanding, .asking, .notifying, .pausing, .over:
+            case .paused, .guarding, .preparing, .probing, .watching, .commanding, .asking, .notifying, .pausing, .over:
                 return nil
             }
         }
@@ -169,7 +180,7 @@ struct StepMachine: Hashable, Sendable {
             return stop.completion
         case .commanding, .looping, .branching, .calling:
             return self.moveNested(.stop, &context)
-        case .guarding, .preparing, .probing, .watching, .pausing, .over:
+        case .paused, .guarding, .preparing, .probing, .watching, .pausing, .over:
             return stop.completion
         }
     }
@@ -182,7 +193,7 @@ struct StepMachine: Hashable, Sendable {
 
     /// Reissues all pending requests, unless the step's deadline passed while no engine was running.
     mutating func resume(_ context: inout RunContext) -> StepCompletion? {
-        if self.stopping == nil, let deadline = self.deadline, context.now >= deadline {
+        if self.hasPassedDeadline(context) {
             self.markStopping(as: .timedOut, reason: "its deadline passed", context)
         }
         switch self.phase {
@@ -191,7 +202,7 @@ struct StepMachine: Hashable, Sendable {
         case .asking where self.stopping != nil:
             context.ask(for: .closeGate(self.key))
             return self.stopping?.completion
-        case .guarding, .preparing, .probing, .notifying, .pausing, .watching:
+        case .paused, .guarding, .preparing, .probing, .notifying, .pausing, .watching:
             if let stopping {
                 return stopping.completion
             }
@@ -205,7 +216,7 @@ struct StepMachine: Hashable, Sendable {
         case .probing(let request, let order): context.ask(for: .probe(request, order))
         case .asking(let gate): context.ask(for: .openGate(gate.gate))
         case .notifying(let notice): context.ask(for: .notify(notice))
-        case .pausing, .over: break
+        case .paused, .pausing, .over: break
         case .watching, .commanding, .looping, .branching, .calling: return self.moveNested(.resume, &context)
         }
         return nil
@@ -222,7 +233,7 @@ struct StepMachine: Hashable, Sendable {
     /// The time of the next clock event, if any.
     var wakeAt: Instant? {
         switch self.phase {
-        case .guarding, .preparing, .probing, .notifying, .over: nil
+        case .paused, .guarding, .preparing, .probing, .notifying, .over: nil
         case .watching(let watch): watch.value.wakeAt
         case .commanding(let command): command.wakeAt
         case .asking(let gate): gate.gate.deadline
@@ -243,8 +254,13 @@ struct StepMachine: Hashable, Sendable {
         case .looping(let loop): loop.value.visit(body)
         case .branching(let parallel): parallel.value.visit(body)
         case .calling(let call): call.value.visit(body)
-        case .guarding, .preparing, .probing, .watching, .commanding, .asking, .notifying, .pausing, .over: break
+        case .paused, .guarding, .preparing, .probing, .watching, .commanding, .asking, .notifying, .pausing, .over:
+            break
         }
+    }
+
+    private func hasPassedDeadline(_ context: RunContext) -> Bool {
+        !context.isPaused && self.pendingDeadline.map { context.now >= $0 } ?? false
     }
 
     /// The step's own deadline, as long as it is still to be enforced.

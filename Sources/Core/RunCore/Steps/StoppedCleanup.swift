@@ -26,10 +26,15 @@ struct StoppedCleanup {
         self.reason =
             "the cleanup step '\(key.stepName)' did not succeed: \(why)"
             + (names.isEmpty ? "" : "; skipped cleanup: \(names.joined(separator: ", "))")
-        let ofFailure = Self.channels(
+        self.channels = Self.channels(of: regions, in: plan)
+    }
+
+    /// Returns the channels that a runbook notifies of failures.
+    static func channels(of regions: RunbookRegions, in plan: Plan) -> [String] {
+        let ofFailure = self.channels(
             of: [regions.onFailure, plan.onFailure].flatMap { $0.map { plan[$0].states } ?? [] }
         )
-        self.channels = ofFailure.isEmpty ? Self.channels(of: plan.regions.flatMap(\.states)) : ofFailure
+        return ofFailure.isEmpty ? self.channels(of: plan.regions.flatMap(\.states)) : ofFailure
     }
 
     /// Returns the steps that can follow if this one and all later ones succeed, in the order of the list.

@@ -39,8 +39,11 @@ package struct FreezeStatus: Hashable, Sendable, Codable {
     package var by: String
     package var reason: String
     package var since: Int64
+    /// Whether runs wait for its end instead of failing.
+    package var pauses: Bool?
 
-    package init(cluster: String? = nil, by: String, reason: String, since: Int64) {
+    package init(cluster: String? = nil, by: String, reason: String, since: Int64, pauses: Bool = false) {
+        self.pauses = pauses
         self.cluster = cluster
         self.by = by
         self.reason = reason
@@ -52,6 +55,7 @@ package struct FreezeStatus: Hashable, Sendable, Codable {
         case by = "by"
         case reason = "reason"
         case since = "since"
+        case pauses = "pauses"
     }
 }
 

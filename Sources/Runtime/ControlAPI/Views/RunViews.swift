@@ -127,6 +127,15 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var isPaging = false
     /// The observation that its trigger has resolved, if there has been one.
     package var causeEnded: String?
+    package var pause: PauseDetail?
+    /// The nodes that an ended run has left stopped, and its steps that were not undone or cleaned up.
+    package var leftBehind: [String]?
+    /// Whether a cancel can undo its steps.
+    package var canUndo: Bool?
+    /// The run that this one retries.
+    package var retryOf: String?
+    /// The run that retries this one.
+    package var retriedBy: String?
 
     package init(
         summary: RunEntry,
@@ -171,6 +180,11 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case timelineLength = "timeline_length"
         case problem = "problem"
         case causeEnded = "cause_ended"
+        case pause = "pause"
+        case leftBehind = "left_behind"
+        case canUndo = "can_undo"
+        case retryOf = "retry_of"
+        case retriedBy = "retried_by"
         case isPaging = "is_paging"
     }
 }
@@ -236,6 +250,30 @@ package struct CommandDetail: Hashable, Sendable, Codable {
         case result = "result"
         case stdout = "stdout"
         case stderr = "stderr"
+    }
+}
+
+/// The pause of a run.
+package struct PauseDetail: Hashable, Sendable, Codable {
+    package var since: Int64
+    /// `request`, `freeze`, `restore`, `step`, `question` or `approval`, for each reason.
+    package var causes: [String]
+    package var reason: String
+    /// Whether the command that the run asks about may be skipped.
+    package var offersSkip: Bool
+
+    package init(since: Int64, causes: [String], reason: String, offersSkip: Bool) {
+        self.since = since
+        self.causes = causes
+        self.reason = reason
+        self.offersSkip = offersSkip
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case since = "since"
+        case causes = "causes"
+        case reason = "reason"
+        case offersSkip = "offers_skip"
     }
 }
 

@@ -187,6 +187,8 @@ package struct RunOptions: Hashable, Sendable, Codable {
     package var parameters: [String: String]?
     /// Whether to start even if another run is unfinished or has a command in doubt.
     package var force: Bool?
+    /// Whether the run pauses before each command.
+    package var step: Bool?
 
     package init(cluster: String? = nil, parameters: [String: String]? = nil, force: Bool? = nil) {
         self.cluster = cluster
@@ -198,5 +200,6 @@ package struct RunOptions: Hashable, Sendable, Codable {
         case cluster = "cluster"
         case parameters = "parameters"
         case force = "force"
+        case step = "step"
     }
 }

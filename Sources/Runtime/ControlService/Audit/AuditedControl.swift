@@ -114,14 +114,22 @@ extension OperatorRequest: AuditedRequest {
         switch self {
         case .question: "show question"
         case .vote(_, _, let decision, _, _, _, _): decision == .granted ? "approve" : "deny"
-        case .cancel: "cancel"
+        case .cancel, .undo: "cancel"
+        case .pause: "pause"
+        case .resume: "resume"
+        case .previewRetry: "preview retry"
         case .acknowledge: "ack"
         case .settle: "settle"
         }
     }
 
     var auditedRun: String? { self.run }
-    var isRead: Bool { if case .question = self { true } else { false } }
+    var isRead: Bool {
+        switch self {
+        case .question, .previewRetry: true
+        case .vote, .cancel, .undo, .pause, .resume, .acknowledge, .settle: false
+        }
+    }
 }
 
 extension DaemonRequest: AuditedRequest {

@@ -20,8 +20,12 @@ extension ControlService: ControlAPI {
     ) async throws(ControlFailure) -> ControlResult {
         do {
             let run = try await self.engine.findRun(request.run)
+            if case .previewRetry(_, let options, let runbook) = request {
+                let retry = try await self.prepareRetry(of: run, options, runbook: runbook, as: principal)
+                return .retry(retry.preview, order: principal.isRemote ? nil : retry.order)
+            }
             let result =
-                if case .vote = request {
+                if request.dependsOnState {
                     try await self.votes.takingTurn(in: run) { try await self.apply(request, as: principal, to: run) }
                 } else {
                     try await self.apply(request, as: principal, to: run)
@@ -101,5 +105,15 @@ extension ControlService: ControlAPI {
     /// Makes the daemon's log available to `selfheal logs`.
     package func attachLog(_ reader: @escaping LogReader) {
         self.hooks.withLock { $0.logReader = reader }
+    }
+}
+
+extension OperatorRequest {
+    /// Whether its result is predicted from the run's state, which another such request must not change in between.
+    fileprivate var dependsOnState: Bool {
+        switch self {
+        case .vote, .pause, .resume, .undo: true
+        case .question, .cancel, .acknowledge, .settle, .previewRetry: false
+        }
     }
 }

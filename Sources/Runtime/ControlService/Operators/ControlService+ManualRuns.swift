@@ -4,9 +4,9 @@
 package import ControlAPI
 import RunCore
 import RunExecutor
-import RunPlan
+package import RunPlan
 import RunReports
-import RunVocabulary
+package import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
 import SelfhealEngine
@@ -64,6 +64,12 @@ extension ControlService {
         return follower.stream
     }
 
+    /// Validates and binds an order for an engine that is no daemon, whose own process then drives the run.
+    package func binding(of order: ManualRunOrder, named id: RunID) async throws(ControlFailure) -> RunBinding {
+        let configuration = try self.configuration.cluster(named: order.cluster)
+        return try await self.bind(order, named: id, for: configuration.localPrincipal, in: configuration, nil)
+    }
+
     /// Validates a request and binds it to the engine's configuration.
     ///
     /// The client is untrusted, so its checks are repeated.
@@ -72,7 +78,7 @@ extension ControlService {
         named id: RunID,
         for principal: Principal,
         in configuration: SelfhealConfiguration,
-        _ monitor: any AttachedMonitor
+        _ monitor: (any AttachedMonitor)?
     ) async throws(ControlFailure) -> RunBinding {
         try principal.requireOperator()
         try principal.require(.start, on: order.plan.runbook, in: .anyCluster)
@@ -81,7 +87,7 @@ extension ControlService {
             throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))
         }
         // An arbitrary runbook can do anything that the engine's user can, so socket access is not enough.
-        guard principal.isPrivileged || monitor.watches(settled.plan) else {
+        guard principal.isPrivileged || monitor?.watches(settled.plan) == true else {
             throw ControlFailure(
                 .forbidden,
                 "'\(order.plan.runbook)' is not watched or differs from the watched version, so only the "
@@ -97,7 +103,7 @@ extension ControlService {
         if let mismatch = order.mismatch ?? settled.plan.refusalToOverride(with: order.parameters) {
             throw ControlFailure(.invalid, mismatch)
         }
-        let binding = RunBinding(
+        var binding = RunBinding(
             run: id,
             plan: settled.plan,
             parameters: order.parameters,
@@ -107,6 +113,8 @@ extension ControlService {
             secrets: order.secrets
         )
         try principal.require(.start, on: order.plan.runbook, inEach: configuration.clusterNames(of: binding))
+        binding.isStepwise = order.isStepwise ? true : nil
+        binding.retry = try await self.earlierWork(for: order, as: principal)
         let fit = Preflight(
             PlanPreview(of: binding),
             of: binding,

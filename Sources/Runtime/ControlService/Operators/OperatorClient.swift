@@ -40,6 +40,11 @@ package struct OperatorClient: Sendable {
         return try await self.sendToStore(request)
     }
 
+    /// Sends a request to the running engine, and returns `nil` if there is none.
+    package func sendToEngine(_ request: OperatorRequest) async throws(EngineError) -> OperatorAnswer? {
+        try await self.ask(request)
+    }
+
     /// Sends a request.
     ///
     /// Without an engine, a freeze is persisted for the next one.
@@ -204,7 +209,7 @@ package struct OperatorClient: Sendable {
                     }
                 }
                 let isOver = try await stored.machine().outcome
-                if answer.isDone, answer.digest == nil {
+                if answer.isDone, answer.digest == nil, request.operation != "pause" {
                     answer.text +=
                         isOver.map { "; it has ended: \($0.rawValue)" }
                         ?? "; no engine is running; continue the run with 'selfheal resume \(run)'"

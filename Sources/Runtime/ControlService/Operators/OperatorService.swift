@@ -72,6 +72,16 @@ package struct OperatorService: Sendable {
         case .cancel(_, let because):
             try principal.requireOperator()
             return try await self.cancel(run, by: principal.name, because: because)
+        case .undo(_, let because):
+            try principal.requireOperator()
+            return try await run.undo(by: principal.name, because: because)
+        case .pause(_, let because):
+            try principal.requireOperator()
+            return try await run.pause(by: principal.name, because: because)
+        case .resume(_, let skips, let since):
+            try principal.requireOperator()
+            return try await run.resume(as: principal, skipping: skips, pausedSince: since, in: self.configuration)
+        case .previewRetry: throw ControlFailure.noDaemon
         case .acknowledge(_, let because):
             try principal.requireOperator()
             let machine = try await run.machine()
@@ -264,7 +274,9 @@ extension OperatorRequest {
         switch self {
         case .question: .read
         case .vote, .acknowledge: .approve
-        case .cancel: .cancel
+        case .cancel, .undo: .cancel
+        case .pause, .resume: .pause
+        case .previewRetry: .read
         case .settle: .settle
         }
     }

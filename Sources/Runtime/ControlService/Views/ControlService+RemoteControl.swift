@@ -60,7 +60,13 @@ extension ControlService: RemoteControl {
     package func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus] {
         try principal.require(.read, on: nil)
         return try await ControlFailure.describing { try await self.engine.activeFreezes() }.list.map {
-            FreezeStatus(cluster: $0.cluster, by: $0.by.text, reason: $0.because, since: $0.since.milliseconds)
+            FreezeStatus(
+                cluster: $0.cluster,
+                by: $0.by.text,
+                reason: $0.because,
+                since: $0.since.milliseconds,
+                pauses: $0.pausesRuns
+            )
         }
     }
 

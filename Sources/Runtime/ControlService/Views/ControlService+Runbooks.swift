@@ -17,7 +17,7 @@ extension ControlService {
     private static let parameterLimit = 4_096
 
     /// The loaded runbooks; one that serves several clusters is listed once for each.
-    private var loadedRunbooks: [LoadedRunbook] {
+    var loadedRunbooks: [LoadedRunbook] {
         self.engine.daemon?.loadedRunbooks ?? []
     }
 
@@ -120,8 +120,7 @@ extension ControlService {
     }
 
     /// Returns once the run is stored; it continues without the caller.
-    private func launch(_ order: ManualRunOrder, named id: RunID, as principal: Principal) async throws(ControlFailure)
-    {
+    func launch(_ order: ManualRunOrder, named id: RunID, as principal: Principal) async throws(ControlFailure) {
         switch await self.start(order, named: id, as: principal).first(where: { _ in true }) {
         case .began: return
         case .refused(let failure) where failure.help == ControlFailure.anyway:
@@ -212,6 +211,7 @@ extension ControlService {
             isAnyway: options.force ?? false
         )
         order.cluster = options.cluster ?? clusters.first
+        order.isStepwise = options.step ?? false
         return order
     }
 }

@@ -111,6 +111,17 @@ struct RunView: Sendable {
         )
         detail.reason = self.reason
         detail.causeEnded = self.causeEnded
+        detail.pause = self.machine.pause.map {
+            PauseDetail(
+                since: $0.since.milliseconds,
+                causes: $0.pauses.map(\.cause.rawValue),
+                reason: $0.text,
+                offersSkip: $0.offersSkip
+            )
+        }
+        detail.leftBehind = self.machine.outcome == nil ? nil : self.machine.leftovers.lines
+        detail.canUndo = self.machine.obstacleToUndo == nil
+        detail.retryOf = self.machine.binding.retry?.run.text
         return detail
     }
 

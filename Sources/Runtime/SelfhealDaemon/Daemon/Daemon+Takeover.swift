@@ -14,7 +14,7 @@ extension Daemon {
 
     /// Lifts the takeover's freeze after the configured delay, if this site can probe the clusters.
     func resumeAfterTakeover() async {
-        guard let freeze = try? await self.engine.freeze(), freeze.isOfTakeover,
+        guard let freeze = try? await self.engine.activeFreezes().all.first(where: \.isOfTakeover),
             self.engine.configuration.takeover.resumesAutomatically
         else {
             return
@@ -35,12 +35,8 @@ extension Daemon {
             }
         }
         do {
-            if !Task.isCancelled, try await self.engine.lift(freeze) {
-                // The end of the freeze resolves the incident, so this comes first.
-                await self.engine.announceTakeover("Healing has resumed in the standby site.", severity: .warning)
-                for monitor in self.monitors {
-                    monitor.inbox.yield(.event(.thawed(by: freeze.by, at: self.now)))
-                }
+            if !Task.isCancelled {
+                try await self.engine.endTakeover(freeze)
             }
         } catch {
             self.log(.error, "store", "cannot lift the freeze: \(EngineError(describing: error).message)")

@@ -18,6 +18,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
 
     private struct State {
         var openGates = 0
+        var isPaused = false
         var doubts: Set<Lane> = []
         /// The mutating actions in progress.
         var acts: [EffectID: Action] = [:]
@@ -92,6 +93,8 @@ final class GateWatcher: RunObserver, RunNoticeSource {
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
         switch effect {
         case .openGate: self.change { $0.openGates += 1 }
+        case .note(.paused): self.change { $0.isPaused = true }
+        case .note(.unpaused): self.change { $0.isPaused = false }
         case .closeGate: self.change { $0.openGates = max(0, $0.openGates - 1) }
         case .note(.inDoubt(let step, let target, _)):
             if self.change({ $0.doubts.insert(Lane(step: step, target: target)).inserted }) {
@@ -118,7 +121,9 @@ final class GateWatcher: RunObserver, RunNoticeSource {
     }
 
     private func change<Result: Sendable>(_ body: (inout State) -> Result) -> Result {
-        let (result, isWaiting) = self.state.withLock { (body(&$0), $0.openGates > 0 || !$0.doubts.isEmpty) }
+        let (result, isWaiting) = self.state.withLock {
+            (body(&$0), $0.openGates > 0 || !$0.doubts.isEmpty || $0.isPaused)
+        }
         self.changed(isWaiting)
         return result
     }

@@ -19,7 +19,7 @@ extension AuditEvent {
             run: run.id,
             [
                 "runbook": run.runbook, "cluster": binding.inventory.clusterName, "plan": run.planDigest,
-                "parameters": run.parameters, "cause": cause,
+                "parameters": run.parameters, "cause": cause, "retry_of": binding.retry?.run.text,
             ]
         )
     }
@@ -69,6 +69,23 @@ extension AuditEvent {
                 run: run,
                 ["reason": reason, "ignored": self.reasonForIgnoring(in: effects)]
             )
+        case .undoRequested(let person, let reason, let at):
+            let ignored = self.reasonForIgnoring(in: effects)
+            return AuditEvent(
+                .runCancelled,
+                at: at,
+                by: person.text,
+                run: run,
+                ["reason": reason, "undo": "true", "ignored": ignored]
+            )
+        case .continued(let continuation, let at):
+            return AuditEvent(
+                .runContinued,
+                at: at,
+                by: continuation.by.text,
+                run: run,
+                ["answer": continuation.kind.rawValue]
+            )
         case .settled(let step, let settlement, let at):
             return AuditEvent(
                 .commandSettled,
@@ -81,7 +98,8 @@ extension AuditEvent {
                 ]
             )
         case .refused(let reason, let at): return AuditEvent(.runRefused, at: at, run: run, ["reason": reason])
-        case .started, .resumed, .observed, .probed, .notified, .clockReached, .triggerCleared: return nil
+        case .started, .resumed, .observed, .probed, .notified, .clockReached, .triggerCleared, .pauseRequested:
+            return nil
         }
     }
 
@@ -94,6 +112,16 @@ extension AuditEvent {
                 run: run,
                 ["step": gate.step.text, "message": gate.message, "needed": "\(gate.needed)", "digest": gate.digest]
             )
+        case .note(.paused(let report)) where report.occasion == .began:
+            report.pauses.last.map {
+                AuditEvent(
+                    .runPaused,
+                    at: at,
+                    by: $0.by?.text,
+                    run: run,
+                    ["cause": $0.cause.rawValue, "reason": $0.reason]
+                )
+            }
         case .finish(let outcome, let reason):
             AuditEvent(.runEnded, at: at, run: run, ["outcome": outcome.rawValue, "reason": reason])
         default: nil

@@ -20,13 +20,25 @@ extension Engine {
 
     /// Freezes or unfreezes, and notifies the affected monitors once the change is durable.
     package func changeFreezes(_ request: DaemonRequest, by person: PersonName) async throws -> ControlResult {
-        try await self.freezes.perform(request, by: person, in: self.configuration) { old, new in
-            for monitor in self.daemon?.attachedMonitors ?? [] {
-                let keys = monitor.clusterKeys
-                if new.freeze(of: keys) != old.freeze(of: keys) {
-                    monitor.freezeChanged(to: new.freeze(of: keys), by: person)
-                }
+        let result = try await self.freezes.perform(request, by: person, in: self.configuration) { old, new in
+            self.reportFreezes(from: old, to: new, by: person)
+        }
+        await self.continueThawedRuns(by: person)
+        return result
+    }
+
+    func reportFreezes(from old: Freezes, to new: Freezes, by person: PersonName) {
+        for monitor in self.daemon?.attachedMonitors ?? [] {
+            let keys = monitor.clusterKeys
+            if new.freeze(of: keys) != old.freeze(of: keys) {
+                monitor.freezeChanged(to: new.freeze(of: keys), by: person)
             }
+        }
+    }
+
+    func continueThawedRuns(by person: PersonName) async {
+        for run in self.drivenRuns {
+            await self.continueIfThawed(run, by: person)
         }
     }
 

@@ -50,7 +50,7 @@ struct DryRunGuardRails {
         let observations = self.hasStarted ? nil : await self.probes.run(checks)
         var evidence = Admission.Evidence(now: self.now, limits: self.limits, observations: observations)
         let homes = self.clusters.homes(changedBy: act, in: self.admission.inventory)
-        evidence.freeze = self.freezes.freeze(of: homes)?.refusal
+        evidence.freeze = self.freezes.blocking(homes)?.refusal
         let refusal = self.admission.admit(&ticket, given: evidence, ledger: &self.ledger)
         self.admission.finish(ticket, wasSent: refusal == nil, at: self.now, ledger: &self.ledger)
         if let refusal {

@@ -47,7 +47,7 @@ final class AdmissionGuard: Sendable {
             return await body()
         }
         var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
-        let evidence = await self.evidence(for: act)
+        let (evidence, freeze) = await self.evidence(for: act)
         await self.lease?.enforceAfterHandover()
         let report =
             if let reason = self.update({ $0.admit(&ticket, given: evidence, ledger: &$1) }) {
@@ -56,7 +56,17 @@ final class AdmissionGuard: Sendable {
                 await body()
             }
         self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, ledger: &$1) }
-        return report
+        guard report.wasNeverSent else {
+            return report
+        }
+        // A freeze may also have begun while the connection was opened.
+        let blocking = if freeze == nil { try? await self.freeze(act) } else { freeze }
+        guard let blocking, blocking.pausesRuns else {
+            return report
+        }
+        var deferred = CommandReport(.notSent(reason: blocking.text))
+        deferred.isDeferred = true
+        return deferred
     }
 
     /// Counts an action that was already sent as a change, while `body` finds its result.
@@ -75,7 +85,7 @@ final class AdmissionGuard: Sendable {
     /// The probes and the first health checks can take seconds, so the freeze is read last.
     ///
     /// A freeze that cannot be read applies.
-    private func evidence(for act: Action) async -> Admission.Evidence {
+    private func evidence(for act: Action) async -> (Admission.Evidence, Freeze?) {
         let (checks, dependsOnConnectivity) = self.admission.withLock {
             ($0.checks(for: act), $0.dependsOnConnectivity(act.effectClass))
         }
@@ -84,11 +94,13 @@ final class AdmissionGuard: Sendable {
         var evidence = Admission.Evidence(now: self.clock.now, limits: self.limits(), observations: observations)
         evidence.connectivityProblem = connectivityProblem
         do {
-            evidence.freeze = try await self.freeze(act)?.refusal
+            let freeze = try await self.freeze(act)
+            evidence.freeze = freeze?.refusal
+            return (evidence, freeze)
         } catch {
             evidence.freeze = "cannot read the freeze state: \(error)"
+            return (evidence, nil)
         }
-        return evidence
     }
 
     private func update<Value: Sendable>(_ body: (inout Admission, inout ChangeLedger) -> Value) -> Value {

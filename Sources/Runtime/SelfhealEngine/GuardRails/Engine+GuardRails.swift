@@ -33,7 +33,7 @@ extension Engine {
             ledger: self.ledger,
             probes: AdmissionProbes(self.probeRunner, in: binding.inventory, timeout: watch.timeout),
             limits: { self.configuration.watch.touch },
-            freeze: { try await self.freeze(of: clusters.homes(changedBy: $0, in: binding.inventory)) },
+            freeze: { try await self.freezes.current().blocking(clusters.homes(changedBy: $0, in: binding.inventory)) },
             connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },
             lease: self.lease
         )

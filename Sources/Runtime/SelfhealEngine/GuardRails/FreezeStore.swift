@@ -3,7 +3,7 @@
 
 import AuditLog
 package import ControlAPI
-package import Monitoring
+import Monitoring
 import RunPlan
 package import RunStorage
 package import RunVocabulary
@@ -11,30 +11,15 @@ package import SelfhealConfiguration
 import Synchronization
 import SystemIO
 
-/// The active freezes.
-package struct Freezes: Hashable, Sendable {
-    /// The freeze of all clusters.
-    package var all: Freeze?
-    /// The freezes of single clusters, in the format of ``StateKeys/clusterFreezes``.
-    fileprivate var single: [String: Freeze] = [:]
-
-    /// Returns a freeze that applies to one of the clusters with these homes.
-    package func freeze(of homes: [String?]) -> Freeze? {
-        self.all ?? homes.lazy.compactMap { self.single[$0 ?? ""] }.first
-    }
-
-    /// All of them, the freeze of all clusters first.
-    package var list: [Freeze] {
-        [self.all].compactMap { $0 } + self.single.sorted { $0.key < $1.key }.map(\.value)
-    }
-}
-
 /// Persists the freezes in the store, so that they outlive the engine.
 ///
 /// Only the store's holder writes to it, so a value that was read stays valid until it is changed here.
 package final class FreezeStore: Sendable {
     /// A longer reason is cut, because it is repeated in every refusal and a freeze must never be refused.
     private static let maxReasonLength = 1_000
+
+    /// The number of the daemon's own freezes that are kept; a further one replaces the newest.
+    private static let ownLimit = 20
 
     private let store: any Store
     private let audit: AuditTrail?
@@ -52,7 +37,7 @@ package final class FreezeStore: Sendable {
     package func current() async throws -> Freezes {
         if self.knowledge.withLock({ $0 == nil }) {
             let stored = Freezes(
-                all: try await self.store.value(for: StateKeys.freeze),
+                all: try await self.store.value(for: StateKeys.freeze)?.freezes ?? [],
                 single: try await self.store.value(for: StateKeys.clusterFreezes) ?? [:]
             )
             // A value that was stored in the meantime is newer.
@@ -75,33 +60,36 @@ package final class FreezeStore: Sendable {
         in configuration: SelfhealConfiguration,
         changed: (_ old: Freezes, _ new: Freezes) -> Void = { _, _ in }
     ) async throws -> ControlResult {
-        while self.isBusy.exchange(true, ordering: .acquiring) {
-            try await Task.sleep(for: .milliseconds(5), clock: .continuous)
-        }
+        let old = try await self.takeTurn()
         defer { self.isBusy.store(false, ordering: .releasing) }
-        let old = try await self.current()
         defer { changed(old, self.known) }
         switch request {
-        case .freeze(let because, let name):
+        case .freeze(let because, let name, let pauses):
             let cluster = try name.map { try configuration.cluster(named: $0).inventory }
-            if let current = cluster.map({ old.single[$0.home ?? ""] }) ?? old.all {
+            if let current = cluster.map({ old.single[$0.home ?? ""] }) ?? old.all.first(where: { !$0.isOfDaemon }) {
                 throw ControlFailure(.conflict, "already \(current.refusal)")
             }
             let reason = because.prefix(Self.maxReasonLength).printable
-            let now = SystemWallClock().now
-            let freeze = Freeze(by: person, because: reason, since: now, cluster: cluster?.clusterName)
-            guard let cluster else {
-                try await self.keep(freeze, by: person)
-                return .frozen
+            var freeze = Freeze(
+                by: person,
+                because: reason,
+                since: SystemWallClock().now,
+                cluster: cluster?.clusterName
+            )
+            freeze.isPausing = pauses ? true : nil
+            if let cluster {
+                try await self.keep(freeze, under: cluster.home ?? "", by: person)
+            } else {
+                try await self.keep(old.all + [freeze], by: person)
             }
-            try await self.keep(freeze, under: cluster.home ?? "", by: person)
-            return .frozenCluster(cluster.clusterName)
+            let runs = await self.store.describeRuns(meeting: cluster.map { [$0.home] })
+            return .frozen(cluster: cluster?.clusterName, pauses: pauses, runs: runs)
         case .unfreeze:
-            guard let current = old.all else {
+            guard !old.all.isEmpty else {
                 throw Self.noFreeze("all clusters", beside: old)
             }
-            try await self.keep(nil, by: person)
-            return .unfrozen(previousState: current.text, remaining: self.known.list.map(\.text))
+            try await self.keep([], by: person)
+            return await self.unfrozen(old.all, remaining: self.known.list)
         case .unfreezeCluster(let name):
             // The cluster may have been renamed or removed since.
             let key =
@@ -111,7 +99,7 @@ package final class FreezeStore: Sendable {
                 throw Self.noFreeze("cluster \(name) alone", beside: old)
             }
             try await self.keep(nil, under: key, by: person)
-            return .unfrozen(previousState: current.text, remaining: [old.all?.text].compactMap { $0 })
+            return await self.unfrozen([current], remaining: old.all)
         case .why, .status, .closeProblem, .debug: throw ControlFailure.noDaemon
         }
     }
@@ -124,16 +112,56 @@ package final class FreezeStore: Sendable {
         )
     }
 
-    /// Persists a freeze of all clusters or its end, which then takes effect.
-    ///
-    /// The caller must have called ``current()``.
-    func keep(_ freeze: Freeze?, by person: PersonName) async throws {
-        try await self.store.set(
-            StateKeys.freeze,
-            to: freeze,
-            audit: self.rows(from: self.known.all, to: freeze, by: person)
+    private func unfrozen(_ lifted: [Freeze], remaining: [Freeze]) async -> ControlResult {
+        .unfrozen(
+            previousState: lifted.map(\.text).joined(separator: "; "),
+            remaining: remaining.map(\.text),
+            runs: await self.store.describeRuns(releasedUnder: self.known)
         )
-        self.knowledge.withLock { $0?.all = freeze }
+    }
+
+    /// Freezes all clusters for one of the daemon's own reasons, beside any other freeze.
+    @discardableResult
+    func freezeAll(because reason: String, at moment: Instant) async throws -> Freeze {
+        var all = try await self.takeTurn().all
+        defer { self.isBusy.store(false, ordering: .releasing) }
+        all.removeAll { $0.isOfDaemon && $0.because == reason }
+        if all.count >= Self.ownLimit, let newest = all.lastIndex(where: \.isOfDaemon) {
+            all.remove(at: newest)
+        }
+        let freeze = Freeze(by: Engine.daemonName, because: reason, since: moment)
+        try await self.keep(all + [freeze], by: freeze.by)
+        return freeze
+    }
+
+    /// Lifts one freeze of all clusters and no other, and returns whether it was still active.
+    func lift(_ freeze: Freeze) async throws -> Bool {
+        let all = try await self.takeTurn().all
+        defer { self.isBusy.store(false, ordering: .releasing) }
+        guard all.contains(freeze) else {
+            return false
+        }
+        try await self.keep(all.filter { $0 != freeze }, by: freeze.by)
+        return true
+    }
+
+    /// Waits until no other change is in progress, and returns the freezes; the caller must clear `isBusy`.
+    private func takeTurn() async throws -> Freezes {
+        _ = try await self.current()
+        while self.isBusy.exchange(true, ordering: .acquiring) {
+            try await Task.sleep(for: .milliseconds(5), clock: .continuous)
+        }
+        return self.known
+    }
+
+    /// Persists the freezes of all clusters, which then take effect.
+    private func keep(_ all: [Freeze], by person: PersonName) async throws {
+        let old = self.known.all
+        let audit =
+            try old.filter { !all.contains($0) }.flatMap { try self.rows(from: $0, to: nil, by: person) }
+            + all.filter { !old.contains($0) }.flatMap { try self.rows(from: nil, to: $0, by: person) }
+        try await self.store.set(StateKeys.freeze, to: StoredFreezes(all), audit: audit)
+        self.knowledge.withLock { $0?.all = all }
     }
 
     private func keep(_ freeze: Freeze?, under key: String, by person: PersonName) async throws {
@@ -150,7 +178,7 @@ package final class FreezeStore: Sendable {
             new == nil ? .freezeLifted : .freezeSet,
             at: SystemWallClock().now,
             by: person.text,
-            ["cluster": freeze?.cluster, "reason": freeze?.because]
+            ["cluster": freeze?.cluster, "reason": freeze?.because, "pauses": freeze?.isPausing.map { "\($0)" }]
         )
         return try self.audit?.rows([event]) ?? []
     }

@@ -49,7 +49,7 @@ final class RunNotices: Sendable {
 extension RunEffect {
     fileprivate var mayNotify: Bool {
         switch self {
-        case .notify, .openGate, .closeGate, .finish, .note(.cleanupStopped): true
+        case .notify, .openGate, .closeGate, .finish, .note(.cleanupStopped), .note(.paused): true
         case .observe, .probe, .act, .inquire, .stop, .note: false
         }
     }

@@ -61,12 +61,9 @@ extension Engine {
 
     private func freezeAfterTakeover(by instance: String) async throws -> String {
         let settings = self.configuration.takeover
-        var resumes = false
-        if try await self.freezes.current().all == nil {
-            let freeze = Freeze(by: Self.daemonName, because: Freeze.takeoverReason, since: self.clock.now)
-            try await self.freezes.keep(freeze, by: Self.daemonName)
-            resumes = settings.resumesAutomatically
-        }
+        let isAlone = try await self.freezes.current().all.allSatisfy(\.isOfTakeover)
+        let resumes = isAlone && settings.resumesAutomatically
+        try await self.freezes.freezeAll(because: Freeze.takeoverReason, at: self.clock.now)
         let end = resumes ? "for \(settings.recoveryDelay)" : "until an operator runs 'selfheal unfreeze'"
         let text = "The standby instance \(instance) is now the leader. Healing is frozen \(end)."
         await self.announceTakeover(text, severity: .critical)
@@ -81,13 +78,18 @@ extension Engine {
         await self.outbox.submit(OutboxChanges(added: configuration.noticeRoutes.rows(of: notice, at: self.clock.now)))
     }
 
-    /// Lifts a freeze of all clusters unless it has been changed, and returns whether it did.
-    package func lift(_ freeze: Freeze) async throws -> Bool {
-        guard try await self.freezes.current().all == freeze else {
-            return false
+    /// Lifts the freeze of a takeover unless an operator has done so, and announces whether healing resumes.
+    package func endTakeover(_ freeze: Freeze) async throws {
+        let old = try await self.freezes.current()
+        guard try await self.freezes.lift(freeze) else {
+            return
         }
-        try await self.freezes.keep(nil, by: freeze.by)
-        return true
+        let new = self.freezes.known
+        let text = new.all.first.map { "The standby site is ready, but automation is still \($0.refusal)." }
+        // The end of the freeze resolves the incident, so this comes first.
+        await self.announceTakeover(text ?? "Healing has resumed in the standby site.", severity: .warning)
+        self.reportFreezes(from: old, to: self.freezes.known, by: freeze.by)
+        await self.continueThawedRuns(by: freeze.by)
     }
 
     /// Returns an unused run id that depends only on the run's cause, or `nil` if a random id will do.
@@ -125,7 +127,7 @@ extension OutboxDispatcher.Channels {
 extension Freeze {
     fileprivate static let takeoverReason = "a standby instance has taken over from the primary site"
 
-    /// Whether a takeover is its only reason, so that it may end without an operator.
+    /// Whether a takeover is its reason, so that it may end without an operator.
     package var isOfTakeover: Bool {
         self.by == Engine.daemonName && self.because == Self.takeoverReason
     }

@@ -5,7 +5,9 @@ import AuditLog
 import HostCommands
 import Monitoring
 import Outbox
+import RunCore
 import RunPlan
+import RunPorts
 package import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
@@ -61,11 +63,8 @@ package struct HistoryLoss: Hashable, Sendable, Codable {
         outbox: OutboxChanges = OutboxChanges()
     ) async throws -> [RunSummary] {
         let (store, now) = (audit.store, audit.now)
-        let old = try await freezes.current().all
-        if old?.because.contains(reason) != true {
-            let because = old.map { "\($0.because); also, \(reason)" } ?? reason
-            let freeze = Freeze(by: old?.by ?? Engine.daemonName, because: because, since: old?.since ?? now)
-            try await freezes.keep(freeze, by: Engine.daemonName)
+        if try await !freezes.current().all.contains(where: { $0.because == reason }) {
+            try await freezes.freezeAll(because: reason, at: now)
         }
         // Without a family, the lost history kept its receipts under a name that is unknown now.
         let hasFamily = try await store.value(for: StateKeys.receiptFamily) != nil
@@ -82,6 +81,29 @@ package struct HistoryLoss: Hashable, Sendable, Codable {
         let event = AuditEvent(.historyLost, at: now, ["reason": reason, "unfinished_runs": "\(runs.count)"])
         try await store.appendAudit(try audit.rows([event]), with: nil, outbox: outbox)
         return runs
+    }
+
+    /// Pauses the unfinished runs of a restored store, because the backup may lack their cancellation.
+    ///
+    /// A run that had not started cannot be paused, and is refused.
+    package static func pauseRuns(in store: any Store, reason: String) async throws {
+        let audit = try AuditTrail(store: store, configuration: SelfhealConfiguration())
+        for run in try await store.runs(.unfinished) {
+            let (id, now) = (RunID(run.id), SystemWallClock().now)
+            guard run.recordCount > 0 else {
+                let refusal = RunEvent.refused(reason: "\(reason), in which the run had not started", at: now)
+                let status = RunStatus(state: .ended, outcome: .failed, at: now)
+                try await StoreLog(store: store, audit: audit).append([refusal], to: id, from: 1, update: status)
+                continue
+            }
+            do {
+                _ = try await StoredRun(id: id, store: store, audit: audit).submit {
+                    .pauseRequested(Pause(.restore, reason: reason), at: $0)
+                }
+            } catch  where error.indicatesCorruption {
+                // It cannot continue anyway, which is reported when it is driven.
+            }
+        }
     }
 
     /// Drops the waiting alerts and the missed cron occurrences, because the lost history may have started their runs.
@@ -104,7 +126,8 @@ extension Engine {
     package func recordHistoryLoss(reason: String) async throws {
         let text =
             "All automation is frozen: \(reason). Unfinished runs take the results of earlier commands from the "
-            + "hosts' receipts. Check the cluster and 'selfheal runs', then run 'selfheal unfreeze'."
+            + "hosts' receipts, and pause before their next change. Check the cluster and 'selfheal runs', then run "
+            + "'selfheal unfreeze'."
         let notice = MonitorNotice(severity: .critical, runbook: nil, message: text, incident: "history-loss")
         let changes = OutboxChanges(added: self.configuration.noticeRoutes.rows(of: notice, at: self.clock.now))
         _ = try await HistoryLoss.record(self.auditTrail, self.freezes, reason: reason, outbox: changes)

@@ -111,7 +111,8 @@ extension Action {
             return CommandReport(.inDoubt(reason: doubt))
         }
         let report = await body()
-        guard case .notSent(let reason) = report.ending else {
+        // A deferred action is reconciled again after the freeze.
+        guard case .notSent(let reason) = report.ending, !report.isDeferred else {
             return report
         }
         return CommandReport(.inDoubt(reason: "\(doubt); it was not sent again: \(reason)", mayStillRun: false))

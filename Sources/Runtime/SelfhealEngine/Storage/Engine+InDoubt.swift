@@ -5,7 +5,7 @@ import RunCore
 import RunPlan
 import RunPorts
 package import RunReports
-import RunStorage
+package import RunStorage
 package import RunVocabulary
 
 extension Engine {
@@ -42,5 +42,12 @@ extension Engine {
     /// Returns the time at which a run started, if it has.
     package func start(of run: RunID) async throws -> Instant? {
         try await self.store.records(of: run.text, from: 1, limit: 1).first.map { Instant(milliseconds: $0.at) }
+    }
+}
+
+extension Store {
+    /// Returns the run that retries a run, if there is one.
+    package func retry(ofRun run: String) async throws -> RunID? {
+        try await self.value(for: StateKeys.retry(ofRun: run)).map { RunID($0) }
     }
 }

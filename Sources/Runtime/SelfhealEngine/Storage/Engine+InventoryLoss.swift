@@ -15,7 +15,7 @@ import SystemIO
 extension Engine {
     /// Freezes everything if many nodes have disappeared since the last check, until an operator lifts the freeze.
     ///
-    /// - Returns: The new freeze, if any. An existing freeze gets both reasons. Its notice has been queued.
+    /// - Returns: The new freeze, if any.  Its notice has been queued.
     package func compareNodes() async throws -> Freeze? {
         let configuration = self.configuration
         // A node that has moved to another cluster is not lost.
@@ -35,12 +35,8 @@ extension Engine {
         }
         var freeze: Freeze?
         if let loss = InventoryLoss(from: before, to: all) {
-            let old = try await self.freeze()
-            let reason = old.map { "\($0.because); also, \(loss.text)" } ?? loss.text
-            let new = Freeze(by: old?.by ?? Self.daemonName, because: reason, since: old?.since ?? self.clock.now)
-            // Persist the freeze first, so that a crash in between loses only the reason.
-            try await self.freezes.keep(new, by: Self.daemonName)
-            freeze = new
+            // Persist the freeze first, so that a crash in between loses only the notice.
+            freeze = try await self.freezes.freezeAll(because: loss.text, at: self.clock.now)
         }
         let rows = freeze.map { self.configuration.noticeRoutes.rows(of: $0.inventoryLossNotice, at: self.clock.now) }
         let changes = OutboxChanges(added: rows ?? [])

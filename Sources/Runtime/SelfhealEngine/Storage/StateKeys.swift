@@ -12,7 +12,7 @@ import RunVocabulary
 ///
 /// The names and formats are part of the store's format, and never change.
 package enum StateKeys {
-    static let freeze = StateKey<Freeze>(json: "freeze")
+    static let freeze = StateKey<StoredFreezes>(json: "freeze")
     /// The freezes of single clusters, by the cluster's home; that of the default cluster has the empty key.
     static let clusterFreezes = StateKey<[String: Freeze]>(json: "cluster freezes")
     /// The name under which hosts keep this store's receipts.
@@ -34,6 +34,11 @@ package enum StateKeys {
     /// The reason that a trigger started a run; no host has this name, and the key is pruned with the run.
     static func cause(ofRun run: String) -> StateKey<String> {
         StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(cause)", prefix: "cause"))
+    }
+
+    /// The id of the run that retries a run; no host has this name, and the key is pruned with the run.
+    static func retry(ofRun run: String) -> StateKey<String> {
+        StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(retry)", prefix: "retry"))
     }
 
     /// The diagnosis of a triggered run; no host has this name, and the key is pruned with the run.

@@ -83,6 +83,7 @@ extension Freeze {
     /// Returns a description of the freeze, followed by its effect and the command that lifts it.
     package func notice(after description: String) -> String {
         let what = self.cluster == nil ? "anything" : "this cluster"
-        return "\(description); commands that change \(what) are blocked until '\(self.remedy)'"
+        return
+            "\(description); commands that change \(what) \(self.pausesRuns ? "wait" : "are blocked") until '\(self.remedy)'"
     }
 }

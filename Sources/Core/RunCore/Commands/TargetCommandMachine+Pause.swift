@@ -1,0 +1,88 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Holds a command while the run is paused.
+extension TargetCommandMachine {
+    /// Pauses the lane if the run is paused, and returns whether it did.
+    mutating func waitsForPause(_ step: StepMachine, _ context: inout RunContext) -> Bool {
+        guard let pause = context.pause?.value else {
+            return false
+        }
+        // The question about the next command must not hold up the one that the operator has released.
+        if self.released != nil, pause.renewals.isEmpty, pause.pauses.allSatisfy(\.isAboutOneCommand) {
+            return false
+        }
+        self.move(to: .paused(asking: nil), step, &context)
+        return true
+    }
+
+    /// Pauses a stepwise run unless the operator has released this very command, and returns whether it did.
+    mutating func asksBeforeSending(_ act: Action, _ step: StepMachine, _ context: inout RunContext) -> Bool {
+        guard context.binding.isStepwise == true, self.released != act.digest else {
+            return false
+        }
+        self.ask(Pause(.step, reason: "the next command is \(act.description)"), about: act, step, &context)
+        return true
+    }
+
+    mutating func ask(_ question: Pause, about act: Action, _ step: StepMachine, _ context: inout RunContext) {
+        self.released = nil
+        context.add(question)
+        self.move(to: .paused(asking: act.digest), step, &context)
+    }
+
+    mutating func continueAfterPause(_ step: StepMachine, _ context: inout RunContext) {
+        self.firstAt = self.firstAt.map { context.excludingPause(from: $0) }
+        guard case .paused(let digest) = self.phase else {
+            return
+        }
+        guard let digest else {
+            return self.check(step, &context)
+        }
+        switch context.endedPause?.value.answer {
+        case .skip: self.adoptEarlierWork(step, &context)
+        case .resume:
+            self.released = digest
+            context.supersedeEarlierWork(of: step.key, on: self.target)
+            self.check(step, &context)
+        case .unfreeze, nil: self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
+        }
+    }
+}
+
+extension Action {
+    /// The digest of everything that is sent: the command, and its user, directory, environment and input.
+    var digest: String {
+        func texts(_ variables: [Variable]) -> JSON {
+            .array(variables.flatMap { [.string($0.name), .string($0.value)] })
+        }
+        let command: [JSON] =
+            switch self.command {
+            case .arguments(let words): words.map { .string($0) }
+            case .script(let text, let environment): [.string(text), texts(environment)]
+            case .request(let request):
+                [
+                    .string(request.method), .string(request.url), texts(request.headers),
+                    .string(request.body?.value ?? ""),
+                ]
+            }
+        let setting = [self.setting.become?.user, self.setting.directory, self.setting.input?.value]
+        let parts = setting.map { JSON.string($0 ?? "") } + [texts(self.setting.environment), .array(command)]
+        return ContentDigest(ofCanonical: .array(parts)).description
+    }
+
+    /// The command as an operator must see it to decide about it; the summary of a script omits its text.
+    var description: String {
+        let place = "\(self.target.map { " on \($0)" } ?? "") (step '\(self.step)')"
+        switch self.command {
+        case .arguments(let words): return words.map(ShellWords.quote).joined(separator: " ") + place
+        case .request: return self.summary + place
+        case .script(let text, let environment):
+            let variables = environment.map { "\($0.name)=\(ShellWords.quote($0.value)) " }.joined()
+            return "a script\(place): \(variables)\(text.split(whereSeparator: \.isNewline).joined(separator: " ⏎ "))"
+        }
+    }
+}

@@ -1,0 +1,92 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// The changes that a run has made and not reversed.
+package struct Leftovers: Hashable, Sendable {
+    /// The number of items of each kind that ``lines`` names.
+    private static let listLimit = 12
+
+    package let stopped: [StoppedNode]
+    /// The completed steps whose `undo` has not run; empty if the run succeeded.
+    package let notUndone: [StepKey]
+    /// The steps whose `cleanup` did not succeed.
+    package let cleanup: [StepKey]
+
+    package var isEmpty: Bool {
+        self.stopped.isEmpty && self.notUndone.isEmpty && self.cleanup.isEmpty
+    }
+
+    package var lines: [String] {
+        let steps = [("not cleaned up", self.cleanup), ("not undone", self.notUndone)].filter { !$0.1.isEmpty }
+        return Self.limited(self.stopped.map(\.text))
+            + steps.map { "\($0.0): \(Self.limited($0.1.map(\.text)).joined(separator: ", "))" }
+    }
+
+    package var text: String {
+        self.lines.joined(separator: "; ")
+    }
+
+    private static func limited(_ items: [String]) -> [String] {
+        items.prefix(self.listLimit)
+            + (items.count > self.listLimit ? ["and \(items.count - self.listLimit) more"] : [])
+    }
+}
+
+extension RunOutcome {
+    /// Whether a run with this outcome has ended early, and can be retried.
+    package var isEarly: Bool {
+        self != .succeeded && self != .notNeeded
+    }
+}
+
+extension RunContext {
+    func leftovers(after outcome: RunOutcome?) -> Leftovers {
+        let notUndone = (self.work?.value.skippedUndos ?? []) + self.undoable.map(\.key)
+        return Leftovers(
+            stopped: self.stopped.all,
+            notUndone: outcome?.isEarly ?? true ? notUndone : [],
+            cleanup: self.undoneCleanup
+        )
+    }
+
+    /// Reports what the run leaves behind, and returns its outcome.
+    ///
+    /// A run that has stopped a node and failed to start it again has not succeeded, whatever route it took.
+    mutating func conclude(_ verdict: RunOutcome) -> RunOutcome {
+        var outcome = verdict
+        if !verdict.isEarly, !self.stopped.names.isEmpty {
+            self.forgetRunningNodes()
+            let failed = self.stopped.all.filter { $0.state == .startFailed }
+            if let first = failed.first, !self.binding.followsFirstRules {
+                outcome = .escalated
+                self.reason = Leftovers(stopped: failed, notUndone: [], cleanup: []).text
+                self.note(.cleanupStopped(first.step, reason: self.reason, channels: self.plan.failureChannels))
+            }
+        }
+        let leftovers = self.leftovers(after: outcome)
+        if !leftovers.isEmpty {
+            self.note(.leftBehind(leftovers))
+        }
+        return outcome
+    }
+}
+
+extension Plan {
+    /// The channels that the runbook notifies of failures.
+    package var failureChannels: [String] {
+        StoppedCleanup.channels(of: self.runbookRegions, in: self)
+    }
+}
+
+extension [RunEffect] {
+    /// Returns the sentences about what a run that ends with these effects leaves behind, or an empty text.
+    package func leftoversText(of run: RunID, _ outcome: RunOutcome) -> String {
+        for case .note(.leftBehind(let leftovers)) in self {
+            return ". Left behind: \(leftovers.text)" + (outcome.isEarly ? ". To continue: selfheal retry \(run)" : "")
+        }
+        return ""
+    }
+}

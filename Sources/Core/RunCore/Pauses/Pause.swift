@@ -1,0 +1,152 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+/// One reason that a run sends no further command.
+package struct Pause: Hashable, Sendable {
+    package enum Cause: String, Hashable, Sendable {
+        case request = "request"
+        case freeze = "freeze"
+        /// The run comes from a backup, which may lack its cancellation.
+        case restore = "restore"
+        /// The run pauses before each command.
+        case step = "step"
+        /// A retry cannot decide whether to send a command again.
+        case question = "question"
+        /// An approval that expired during the pause was not given again.
+        case approval = "approval"
+    }
+
+    package var cause: Cause
+    /// The operator who requested it.
+    package var by: PersonName?
+    package var reason: String
+    /// Whether the question may be answered with "skip".
+    package var offersSkip = false
+
+    package init(_ cause: Cause, by: PersonName? = nil, reason: String) {
+        self.cause = cause
+        self.by = by
+        self.reason = reason
+    }
+
+    package var text: String {
+        self.by.map { "requested by \($0)" + (self.reason.isEmpty ? "" : ": \(self.reason)") } ?? self.reason
+    }
+
+    /// Whether it concerns one command, and so does not hold up a command that the operator has already released.
+    var isAboutOneCommand: Bool {
+        self.cause == .step || self.cause == .question
+    }
+}
+
+/// The end of a pause.
+package struct Continuation: Hashable, Sendable {
+    package enum Kind: String, Hashable, Sendable {
+        /// An operator continues the run, which sends the commands that it asked about.
+        case resume = "resume"
+        /// An operator continues the run, which skips the commands that it asked about.
+        case skip = "skip"
+        /// The freeze that paused the run was lifted; other pauses remain.
+        case unfreeze = "unfreeze"
+    }
+
+    package var kind: Kind
+    package var by: PersonName
+
+    package init(_ kind: Kind, by: PersonName) {
+        self.kind = kind
+        self.by = by
+    }
+
+    package var text: String {
+        switch self.kind {
+        case .resume: "continued by \(self.by)"
+        case .skip: "continued by \(self.by), who skips the command"
+        case .unfreeze: "the freeze was lifted"
+        }
+    }
+}
+
+/// The state of a paused run, as operators see it.
+package struct PauseReport: Hashable, Sendable {
+    package enum Occasion: Hashable, Sendable {
+        /// The last of the pauses has just been added.
+        case began
+        /// The reminder with this number, counted from one, is due.
+        case reminder(Int)
+        /// The state is repeated for a new engine or a query.
+        case repeated
+    }
+
+    package let pauses: [Pause]
+    package let since: Instant
+    /// The nodes that the run has out of service.
+    package let stopped: [NodeName]
+    package let occasion: Occasion
+
+    /// Whether a freeze is the only reason, so that the run continues without being named.
+    package var isOnlyFrozen: Bool {
+        self.pauses.allSatisfy { $0.cause == .freeze }
+    }
+
+    /// Whether the run asks about commands that may all be skipped.
+    package var offersSkip: Bool {
+        let questions = self.pauses.filter(\.isAboutOneCommand)
+        return !questions.isEmpty && questions.allSatisfy(\.offersSkip)
+    }
+
+    /// The reasons, and the nodes that stay out of service meanwhile.
+    package var text: String {
+        self.pauses.map(\.text).joined(separator: "; ")
+            + (self.stopped.isEmpty ? "" : ". Out of service: \(self.stopped.abbreviatedList)")
+    }
+
+    /// Returns the commands that continue the run.
+    package func remedy(for run: RunID) -> String {
+        guard !self.isOnlyFrozen else {
+            return "It continues when the freeze is lifted"
+        }
+        guard self.pauses.contains(where: { $0.cause == .question }) else {
+            return "To continue: selfheal resume \(run)"
+        }
+        let skip = self.offersSkip ? ". To skip it: selfheal resume \(run) --skip" : ""
+        return "To send it: selfheal resume \(run)\(skip). To stop: selfheal cancel \(run)"
+    }
+}
+
+// MARK: - Journal format
+
+extension Pause {
+    func write(to writer: inout JSONWriter) {
+        writer.field("cause", self.cause.rawValue)
+        if let person = self.by {
+            writer.field("by", person.text)
+        }
+        writer.field("because", self.reason)
+    }
+
+    init(_ reader: RecordReader) throws(ReplayError) {
+        let name = try reader.text("cause")
+        guard let cause = Cause(rawValue: name) else {
+            throw ReplayError("unknown cause of a pause '\(name)'")
+        }
+        self.init(cause, by: reader.optionalText("by").map { PersonName($0) }, reason: try reader.text("because"))
+    }
+}
+
+extension Continuation {
+    func write(to writer: inout JSONWriter) {
+        writer.field("kind", self.kind.rawValue)
+        writer.field("by", self.by.text)
+    }
+
+    init(_ reader: RecordReader) throws(ReplayError) {
+        let name = try reader.text("kind")
+        guard let kind = Kind(rawValue: name) else {
+            throw ReplayError("unknown end of a pause '\(name)'")
+        }
+        self.init(kind, by: PersonName(try reader.text("by")))
+    }
+}

@@ -1,0 +1,126 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+/// The work of a failed run that its retry does not repeat.
+///
+/// A *place* identifies a step across runs. It is the step's key with each loop index replaced by the element, such as
+/// `each[web1]/restart`, because a retry may compute the list in another order.
+package struct EarlierWork: Hashable, Sendable, Codable {
+    /// A command or request that completed.
+    package struct Command: Hashable, Sendable, Codable {
+        package enum State: String, Hashable, Sendable, Codable {
+            case done = "done"
+            /// Its `verify` did not pass, and is repeated.
+            case unverified = "unverified"
+            /// It is a stop or a fence that nothing has reversed, and must be observed to hold.
+            case mustHold = "must_hold"
+            /// Its undo or cleanup failed halfway, or it followed a failed command that is sent again.
+            case uncertain = "uncertain"
+        }
+
+        package var place: String
+        package var target: NodeName?
+        package var summary: String
+        /// The digest of the command with its user, directory, environment and input.
+        package var digest: String
+        package var effect: EffectClass
+        package var state: State
+        /// `nil` if the result is unknown or was too long to be kept.
+        package var output: Output?
+
+        package init(
+            place: String,
+            target: NodeName?,
+            summary: String,
+            digest: String,
+            effect: EffectClass,
+            state: State,
+            output: Output?
+        ) {
+            self.place = place
+            self.target = target
+            self.summary = summary
+            self.digest = digest
+            self.effect = effect
+            self.state = state
+            self.output = output
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case place = "place"
+            case target = "target"
+            case summary = "summary"
+            case digest = "digest"
+            case effect = "effect"
+            case state = "state"
+            case output = "output"
+        }
+    }
+
+    package struct Output: Hashable, Sendable, Codable {
+        package var status: Int
+        package var standardOutput: String
+        package var standardError: String
+        package var isCut: Bool
+        package var headers: [String]?
+
+        package init(status: Int, standardOutput: String, standardError: String, isCut: Bool, headers: [String]?) {
+            self.status = status
+            self.standardOutput = standardOutput
+            self.standardError = standardError
+            self.isCut = isCut
+            self.headers = headers
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case status = "status"
+            case standardOutput = "stdout"
+            case standardError = "stderr"
+            case isCut = "cut"
+            case headers = "headers"
+        }
+    }
+
+    /// A probe result that a later check compares with, such as the boot id before a reboot.
+    package struct Baseline: Hashable, Sendable, Codable {
+        package var place: String
+        package var target: NodeName?
+        package var facts: [String: Fact]
+
+        package init(place: String, target: NodeName?, facts: [String: Fact]) {
+            self.place = place
+            self.target = target
+            self.facts = facts
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case place = "place"
+            case target = "target"
+            case facts = "facts"
+        }
+    }
+
+    /// The run that the retry continues.
+    package var run: RunID
+    /// The commands in the order in which they ended.
+    package var commands: [Command] = []
+    /// The places of the iterations and calls that are skipped whole.
+    package var finished: [String] = []
+    package var baselines: [Baseline] = []
+    /// Whether a step is refused where the run would otherwise pause and ask.
+    package var isUnattended = false
+
+    package init(run: RunID) {
+        self.run = run
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case run = "run"
+        case commands = "commands"
+        case finished = "finished"
+        case baselines = "baselines"
+        case isUnattended = "isUnattended"
+    }
+}

@@ -1,0 +1,134 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+import RunVocabulary
+
+/// An operator's choices for a retry, which answer the questions of its ``RetryPreview``.
+package struct RetryOptions: Hashable, Sendable, Codable {
+    /// The id of the step at which to continue; its commands and all later ones are sent again.
+    package var from: String?
+    /// Whether to skip nothing, and keep only the parameters.
+    package var startOver: Bool?
+    /// The `edit_digest` of the preview, which accepts that version of an edited runbook.
+    package var acceptEdit: String?
+    /// Whether a step is refused where the run would otherwise pause and ask.
+    package var unattended: Bool?
+
+    package init(from: String? = nil, startOver: Bool? = nil, acceptEdit: String? = nil, unattended: Bool? = nil) {
+        self.from = from
+        self.startOver = startOver
+        self.acceptEdit = acceptEdit
+        self.unattended = unattended
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case from = "from"
+        case startOver = "start_over"
+        case acceptEdit = "accept_edit"
+        case unattended = "unattended"
+    }
+}
+
+/// The part of a ``ManualRunOrder`` that makes it a retry.
+package struct RetryOrder: Hashable, Sendable, Codable {
+    package var run: String
+    package var options: RetryOptions
+
+    package init(run: String, options: RetryOptions) {
+        self.run = run
+        self.options = options
+    }
+}
+
+/// A compiled runbook with its text.
+package struct RunbookVersion: Hashable, Sendable, Codable {
+    package var plan: Plan
+    package var source: String
+
+    package init(plan: Plan, source: String) {
+        self.plan = plan
+        self.source = source
+    }
+}
+
+/// The commands that a retry would skip and send, and the questions that must be answered before it starts.
+package struct RetryPreview: Hashable, Sendable, Codable {
+    package var run: String
+    package var runbook: String
+    /// The earlier run's outcome, step and reason.
+    package var ending: String
+    package var skipped: [String] = []
+    /// The commands that are skipped only if a check passes; otherwise the run asks.
+    package var checked: [String] = []
+    /// The commands that are sent again, and the steps that were not reached.
+    package var sent: [String] = []
+    /// The commands of `on_failure` and `finally` that changed something; if there are any, `from` or `start_over` is required.
+    package var laterChanges: [String] = []
+    /// The values that `from` can have, in the order in which the run reached them.
+    package var steps: [String] = []
+    /// The step at which the run ended.
+    package var lastStep: String?
+    /// The lines in which the runbook differs from the run's version, each with `-` or `+` in front.
+    package var difference: [String] = []
+    /// The value for `accept_edit`, which is required if the runbook was edited.
+    package var editDigest: String?
+    /// The file that the runbook came from, if the retry uses the version that is stored with the run.
+    package var storedFrom: String?
+
+    package init(run: String, runbook: String, ending: String) {
+        self.run = run
+        self.runbook = runbook
+        self.ending = ending
+    }
+
+    package var lines: [String] {
+        let sections = [
+            ("Skipped, because it is done:", self.skipped),
+            ("Checked first, and you are asked if the check fails:", self.checked),
+            ("Sent, unless a fresh condition skips it:", self.sent),
+            ("After the failure, these commands changed something:", self.laterChanges),
+            ("The runbook has been edited since:", self.difference),
+        ]
+        let stored = self.storedFrom.map {
+            ["The retry uses the runbook as it is stored with the run, not the file \($0)."]
+        }
+        return ["Run \(self.run) of '\(self.runbook)' \(self.ending)"]
+            + sections.filter { !$0.1.isEmpty }.flatMap { ["", $0.0] + $0.1.map { "  \($0)" } }
+            + ["", "The retry is a new run. Its probes, conditions and approvals are fresh."] + (stored ?? [])
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case run = "run"
+        case runbook = "runbook"
+        case ending = "ending"
+        case skipped = "skipped"
+        case checked = "checked"
+        case sent = "sent"
+        case laterChanges = "later_changes"
+        case steps = "steps"
+        case lastStep = "last_step"
+        case difference = "difference"
+        case editDigest = "edit_digest"
+        case storedFrom = "stored_from"
+    }
+}
+
+extension ControlAPI {
+    /// Returns the commands that a retry of a run would skip and send.
+    package func previewRetry(
+        of run: String,
+        _ options: RetryOptions,
+        as principal: Principal
+    ) async throws(ControlFailure) -> RetryPreview {
+        guard
+            case .retry(let preview, _) = try await self.perform(
+                .previewRetry(run: run, options: options),
+                as: principal
+            )
+        else {
+            preconditionFailure("the result of a preview is a preview")
+        }
+        return preview
+    }
+}

@@ -1,0 +1,97 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunCore
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import SystemIO
+
+/// Pauses, continues and rolls back a run; a request that does not apply is refused before anything is journaled.
+extension ReachableRun {
+    /// The number of characters of a reason that are kept, because reminders repeat it.
+    private static var reasonLimit: Int { 1_000 }
+
+    func pause(by person: PersonName, because reason: String) async throws -> ControlResult {
+        let machine = try await self.unendedMachine()
+        if let pause = machine.pause?.pauses.first(where: { $0.cause == .request }) {
+            throw ControlFailure(.conflict, "run \(self.id) is already paused: \(pause.text)")
+        }
+        let pause = Pause(.request, by: person, reason: reason.prefix(Self.reasonLimit).printable)
+        try await self.require { .pauseRequested(pause, at: $0) }
+        let running = (try? await self.machine())?.inFlight ?? machine.inFlight
+        return .paused(self.id, commands: running.map { "\($0.summary) on \($0.target?.text ?? "this machine")" })
+    }
+
+    func resume(
+        as principal: Principal,
+        skipping: Bool,
+        pausedSince since: Int64?,
+        in configuration: SelfhealConfiguration
+    ) async throws -> ControlResult {
+        var machine = try await self.unendedMachine()
+        guard let report = machine.pause else {
+            let state = machine.openGates.isEmpty ? "" : "; it is waiting for an answer, see 'selfheal show \(self.id)'"
+            throw ControlFailure(.conflict, "run \(self.id) is not paused\(state)")
+        }
+        guard !report.isOnlyFrozen else {
+            throw ControlFailure(
+                .conflict,
+                "run \(self.id) is paused by a freeze, and continues after 'selfheal unfreeze': \(report.text)"
+            )
+        }
+        guard since == nil || since == report.since.milliseconds else {
+            throw ControlFailure(.conflict, "run \(self.id) has continued and paused again since: \(report.text)")
+        }
+        guard !skipping || report.offersSkip else {
+            throw ControlFailure(
+                .conflict,
+                "run \(self.id) does not ask about a command that may be skipped: \(report.text)"
+            )
+        }
+        if report.pauses.contains(where: { $0.cause == .question }) {
+            // The answer changes what the retry sends.
+            try principal.require(
+                .start,
+                on: machine.binding.plan.runbook,
+                inEach: configuration.clusterNames(of: machine.binding)
+            )
+        }
+        let continuation = Continuation(skipping ? .skip : .resume, by: principal.name)
+        let effects = try machine.handle(.continued(continuation, at: SystemWallClock().now))
+        try await self.require { .continued(continuation, at: $0) }
+        guard !effects.contains(.note(.unpaused)) else {
+            return .continued(self.id, waitingFor: nil)
+        }
+        let obstacle =
+            machine.pause == nil
+            ? "once its expired approval is given again; see 'selfheal show \(self.id)'" : "after 'selfheal unfreeze'"
+        return .continued(self.id, waitingFor: obstacle)
+    }
+
+    func undo(by person: PersonName, because reason: String) async throws -> ControlResult {
+        let machine = try await self.machine()
+        if let obstacle = machine.obstacleToUndo {
+            throw ControlFailure(.conflict, "run \(self.id) cannot be rolled back, and was not changed: \(obstacle)")
+        }
+        try await self.require { .undoRequested(by: person, because: reason, at: $0) }
+        return .undoing(self.id, steps: machine.stepsToUndo.map(\.text))
+    }
+
+    private func unendedMachine() async throws -> RunMachine {
+        let machine = try await self.machine()
+        if let outcome = machine.outcome {
+            let retry = outcome.isEarly ? "; to continue it: selfheal retry \(self.id)" : ""
+            throw ControlFailure(.conflict, "run \(self.id) has ended: \(outcome.rawValue)\(retry)")
+        }
+        return machine
+    }
+
+    private func require(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws {
+        guard try await self.submit(event) else {
+            throw ControlFailure(.conflict, "run \(self.id) has ended")
+        }
+    }
+}

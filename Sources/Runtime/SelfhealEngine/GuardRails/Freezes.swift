@@ -1,0 +1,77 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import Monitoring
+import RunVocabulary
+
+/// The active freezes.
+package struct Freezes: Hashable, Sendable {
+    /// The freezes of all clusters, oldest first: at most one of an operator, and one for each of the daemon's reasons.
+    package var all: [Freeze] = []
+    /// The freezes of single clusters, in the format of ``StateKeys/clusterFreezes``.
+    var single: [String: Freeze] = [:]
+
+    /// Returns a freeze that applies to one of the clusters with these homes.
+    package func freeze(of homes: [String?]) -> Freeze? {
+        self.freezes(of: homes).first
+    }
+
+    /// Returns the freeze that decides about a command to these clusters: one that fails it comes before one that pauses it.
+    func blocking(_ homes: [String?]) -> Freeze? {
+        let freezes = self.freezes(of: homes)
+        return freezes.first { !$0.pausesRuns } ?? freezes.first
+    }
+
+    private func freezes(of homes: [String?]) -> [Freeze] {
+        self.all + homes.compactMap { self.single[$0 ?? ""] }
+    }
+
+    /// All of them, the freezes of all clusters first.
+    package var list: [Freeze] {
+        self.all + self.single.sorted { $0.key < $1.key }.map(\.value)
+    }
+}
+
+extension Freeze {
+    var isOfDaemon: Bool {
+        self.by == Engine.daemonName
+    }
+
+    /// Whether a run waits for its end, which it does under every freeze of the daemon's own.
+    package var pausesRuns: Bool {
+        self.isPausing == true || self.isOfDaemon
+    }
+}
+
+/// The stored freezes of all clusters.
+///
+/// The oldest one has the fields of a single freeze, which is all that version 0.1.0 stores and reads.
+struct StoredFreezes: Hashable, Sendable, Codable {
+    private let by: PersonName
+    private let because: String
+    private let since: Instant
+    private let isPausing: Bool?
+    private let later: [Freeze]?
+
+    init?(_ freezes: [Freeze]) {
+        guard let first = freezes.first else {
+            return nil
+        }
+        (self.by, self.because, self.since, self.isPausing) = (first.by, first.because, first.since, first.isPausing)
+        self.later = freezes.count > 1 ? Array(freezes.dropFirst()) : nil
+    }
+
+    var freezes: [Freeze] {
+        var first = Freeze(by: self.by, because: self.because, since: self.since)
+        first.isPausing = self.isPausing
+        return [first] + (self.later ?? [])
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case by = "by"
+        case because = "because"
+        case since = "since"
+        case isPausing = "isPausing"
+        case later = "later"
+    }
+}

@@ -1,0 +1,88 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import HTTPService
+import RunVocabulary
+
+/// Pausing, continuing and retrying runs.
+extension Console {
+    /// Returns the fields of the controls on a run's page.
+    static func steering(of run: RunDetail, for principal: Principal) -> Fields {
+        func may(_ action: Permission.Action) -> Bool {
+            principal.may(action, on: run.summary.runbook, inEach: run.summary.clusters)
+        }
+        let pause = run.pause.map { pause -> Fields in
+            [
+                "text": pause.reason.printableLines, "since": pause.since, "offersSkip": pause.offersSkip,
+                "mayResume": may(.pause) && pause.causes.contains { $0 != "freeze" },
+                "label": pause.causes.contains { $0 == "question" || $0 == "step" } ? "Send it" : "Continue",
+            ]
+        }
+        let hasEndedEarly = run.summary.outcome.map { $0 != "succeeded" && $0 != "not_needed" } ?? false
+        return [
+            "pause": pause,
+            "mayPause": run.summary.outcome == nil && may(.pause) && run.pause?.causes.contains("request") != true,
+            "mayRetry": hasEndedEarly && run.retriedBy == nil && may(.start), "canUndo": run.canUndo ?? false,
+            "leftBehind": run.leftBehind ?? [], "retryOf": run.retryOf, "retriedBy": run.retriedBy,
+        ]
+    }
+
+    func pause(_ visit: Visit) async throws -> HTTPAnswer {
+        let request = OperatorRequest.pause(run: visit[path: "run"], because: visit.form["reason"] ?? "")
+        _ = try await self.control.perform(request, as: visit.principal)
+        return visit.redirect(to: "runs/\(request.run.percentEncoded)")
+    }
+
+    func resume(_ visit: Visit) async throws -> HTTPAnswer {
+        let since = visit.form["since"].flatMap { Int64($0) }
+        let request = OperatorRequest.resume(run: visit[path: "run"], skips: visit.form["skip"] != nil, since: since)
+        _ = try await self.control.perform(request, as: visit.principal)
+        return visit.redirect(to: "runs/\(request.run.percentEncoded)")
+    }
+
+    func retryPage(_ visit: Visit) async throws -> HTTPAnswer {
+        let choice = visit[query: "from"]
+        let preview = try await self.control.previewRetry(
+            of: visit[path: "run"],
+            Self.options(choosing: choice),
+            as: visit.principal
+        )
+        let sections: [(String, [String])] = [
+            ("Skipped, because it is done", preview.skipped),
+            ("Checked first; the run asks if the check fails", preview.checked),
+            ("Sent, unless a fresh condition skips it", preview.sent),
+            ("Changed after the failure", preview.laterChanges),
+            ("The runbook has been edited since", preview.difference),
+        ]
+        let choices =
+            preview.steps.map { ($0, "At the step \($0)") } + [(Self.startOver, "Start over, and skip nothing")]
+        let fields: Fields = [
+            "id": preview.run, "runbook": preview.runbook, "ending": preview.ending, "from": choice,
+            "edit": preview.editDigest,
+            "sections": sections.filter { !$0.1.isEmpty }.map { section -> Fields in
+                ["heading": section.0, "lines": section.1]
+            },
+            "choices": choices.map { item -> Fields in
+                ["value": item.0, "label": item.1, "isSelected": item.0 == choice]
+            },
+            "mustChoose": !preview.laterChanges.isEmpty && choice == nil,
+            "mayStart": visit.principal.may(.start, on: preview.runbook, in: .anyCluster),
+        ]
+        return visit.page("retry", title: "Retry \(preview.run)", fields)
+    }
+
+    func retry(_ visit: Visit) async throws -> HTTPAnswer {
+        var options = Self.options(choosing: visit.form["from"])
+        options.acceptEdit = visit.form["edit"]
+        let run = try await self.control.retry(visit[path: "run"], options, as: visit.principal)
+        return visit.redirect(to: "runs/\(run.run.percentEncoded)")
+    }
+
+    /// The choice that skips nothing, which no step can have as its id.
+    private static let startOver = "-"
+
+    private static func options(choosing choice: String?) -> RetryOptions {
+        choice == self.startOver ? RetryOptions(startOver: true) : RetryOptions(from: choice)
+    }
+}

@@ -1,0 +1,45 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+extension Transcript {
+    @discardableResult
+    mutating func pause() throws -> [String] {
+        try self.send(.pauseRequested(Pause(.request, by: "lin", reason: "looking"), at: self.now))
+    }
+
+    @discardableResult
+    mutating func unpause(_ kind: Continuation.Kind = .resume, after span: Milliseconds = .zero) throws -> [String] {
+        try self.send(.continued(Continuation(kind, by: "lin"), at: self.now + span))
+    }
+
+    func retryPlan(from step: StepName? = nil) throws -> RetryPlan {
+        try RetryPlan(after: self.events, of: self.binding, from: step)
+    }
+
+    /// Starts the retry of this run.
+    func retry(from step: StepName? = nil, isUnattended: Bool = false) throws -> Transcript {
+        var binding = self.binding
+        binding.run = RunID(binding.run.text + "r")
+        binding.retry = try self.retryPlan(from: step).work
+        binding.retry?.isUnattended = isUnattended
+        // The retry reads its work from the store.
+        var retry = Transcript(binding: try JSONDecoding.decode(from: JSONEncoding.encode(binding)))
+        try retry.start()
+        return retry
+    }
+
+    /// Completes commands until none is requested; those in `failing` fail. Returns them in order.
+    @discardableResult
+    mutating func drain(failing: String..., printing output: [String: String] = [:]) throws -> [String] {
+        var sent: [String] = []
+        while let act = self.open.lazy.compactMap({ if case .act(let act) = $0 { act } else { nil } }).first {
+            sent.append(act.line)
+            try self.execute(.exited(status: failing.contains(act.line) ? 1 : 0), output: output[act.line] ?? "")
+        }
+        return sent
+    }
+}
