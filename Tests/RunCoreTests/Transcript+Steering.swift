@@ -4,6 +4,7 @@
 import RunCore
 import RunPlan
 import RunVocabulary
+import Testing
 
 extension Transcript {
     @discardableResult
