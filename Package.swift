@@ -270,10 +270,11 @@ let package = Package(
         module(
             "Runtime/ControlService",
             [
-                "AuditLog", "ControlAPI", "ControlSocket", "CurlTransfer", "LocalPrograms", "Monitoring", "OIDCClient",
-                "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunReports", "RunSimulator", "RunStorage",
-                "RunVerifier", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
-                "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO",
+                "AuditLog", "CELExpressions", "ControlAPI", "ControlSocket", "CurlTransfer", "IncidentReports",
+                "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient", "RootCauses", "RunCore", "RunExecutor",
+                "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
+                "RunbookCompiler", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
+                "SelfhealEngine", "SocketAPI", "SystemIO",
             ]
         ),
         module(

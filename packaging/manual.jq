@@ -36,7 +36,7 @@ def argument: ".TP", usage, ([
 ".SH OPTIONS", (.arguments | shown[] | argument),
 if $path | length == 1 then
     ".SH FILES",
-    ".TP", ".I /etc/selfheal/selfheal.yaml", "The configuration of selfheal.service.",
+    ".TP", ".I /etc/selfheal/selfheal.yaml", "The configuration of selfheal.service, and of commands in a directory without selfheal.yaml.",
     ".TP", ".I /var/lib/selfheal", "The store of selfheal.service."
 else
     ".SH SEE ALSO", ($path[:-1] | reference)

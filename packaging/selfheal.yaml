@@ -47,5 +47,5 @@ watch:
 # The journal of all runs. Upgrading or removing the package keeps it.
 store:
   folder: /var/lib/selfheal
-  # The members of this Unix group may use the daemon's control socket, for example to approve.
+  # The members of this Unix group may use the daemon's control socket, for example to read runs and to approve.
   # group: selfheal

@@ -43,6 +43,13 @@ import Testing
         #expect(try await page("running") == ["cd3", "ab1"])
         #expect(try await page("failed") == ["ab"])
         #expect(try await page("ended").isEmpty)
+        let created = try await store.findRun("ab").createdAt
+        for (period, count) in [(created..<Int64.max, 1), (0..<created, 0), (created + 1..<Int64.max, 0)] {
+            let runs = try await store.runs(
+                .page(before: nil, runbooks: nil, state: "failed", created: period, limit: 2)
+            )
+            #expect(runs.count == count)
+        }
     }
 
     @Test(arguments: Backend.all)

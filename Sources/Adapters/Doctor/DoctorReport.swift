@@ -7,6 +7,8 @@ package struct StoreFacts: Hashable, Sendable {
         /// The store has not been created yet.
         case missing(nearest: String, isWritable: Bool)
         case refused(String)
+        /// The store belongs to another user, whose engine did not describe it for this reason.
+        case unchecked(String)
         /// The store exists.
         ///
         /// `inDoubt` counts the ended runs that still need to be resolved.
@@ -49,6 +51,9 @@ package struct StoreFinding: Hashable, Sendable {
         self.facts = facts
         switch facts.state {
         case .refused(let message): self.findings.append(Finding("store", .wrong, message: message))
+        case .unchecked(let reason):
+            let detail = "\(facts.directory) belongs to another user, and was not checked: \(reason)"
+            self.findings.append(Finding("store", .unknown, detail, remedy: "run 'selfheal doctor' as that user"))
         case .missing(let nearest, false):
             let detail =
                 "\(facts.directory) does not exist and cannot be created: \(nearest) is not a writable directory"
@@ -97,6 +102,7 @@ package struct StoreFinding: Hashable, Sendable {
         switch self.facts.state {
         case .missing: parts.append("not created yet")
         case .refused: parts.append("cannot be used")
+        case .unchecked: return "not checked"
         case .there(let schema, let runs, let unfinished, let inDoubt):
             parts.append("schema \(schema), \(runs) run\(runs == 1 ? "" : "s")")
             if unfinished > 0 {

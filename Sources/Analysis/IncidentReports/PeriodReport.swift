@@ -54,6 +54,7 @@ package struct PeriodReport {
     private var all = Runs()
     private var runbooks: [String: Runs] = [:]
     private var nodes: [String: Failures] = [:]
+    package var observed = ObservedFirings()
     /// Remarks about runs that were left out.
     package var notes: [String] = []
 
@@ -93,6 +94,8 @@ package struct PeriodReport {
         page.add("# Runs from \(CalendarText.utc(self.since)) to \(CalendarText.utc(self.until))")
         guard self.all.total > 0 else {
             page.add("No run started in this period.")
+            self.observed.write(to: &page)
+            page.list(self.notes.map(Markdown.plain))
             return page.text
         }
         var rows = self.runbooks.sorted { $0.key < $1.key }.map { (name: Markdown.plain($0.key), runs: $0.value) }
@@ -126,6 +129,7 @@ package struct PeriodReport {
         } else {
             page.table(["Node", "Runs", "Most frequent cause", "Last failure", "Last run"], nodes)
         }
+        self.observed.write(to: &page)
         let more = self.repeatedFailures.count - nodes.count
         page.list(
             self.notes.map(Markdown.plain) + (more > 0 ? ["\(more) more nodes are left out; `--json` lists all."] : [])
@@ -144,7 +148,7 @@ package struct PeriodReport {
         return [
             "since": .int(self.since.milliseconds), "until": .int(self.until.milliseconds),
             "all": Self.json(of: self.all), "runbooks": .object(runbooks), "failing_nodes": .array(nodes),
-            "notes": .strings(self.notes),
+            "observed": self.observed.json, "notes": .strings(self.notes),
         ]
     }
 

@@ -55,7 +55,7 @@ package struct RunReport {
         }
     }
 
-    package func text(requestedAt: Instant, planDigest: String, _ style: Manner) -> String {
+    package func text(requestedAt: Instant, planDigest: String, trigger: String? = nil, _ style: Manner) -> String {
         let start = self.chapters.first?.event.moment
         var lines = [
             "run          \(self.run)",
@@ -65,6 +65,9 @@ package struct RunReport {
             "cluster      \(self.binding.inventory.clusterName)",
             "plan         \(planDigest)",
         ]
+        if let trigger {
+            lines.append("trigger      \(trigger.printable)")
+        }
         let parameters = self.binding.shownParameters.map { "\($0.name)=\($0.text.printable)" }
         if !parameters.isEmpty {
             lines.append("parameters   \(parameters.joined(separator: ", "))")

@@ -21,7 +21,7 @@ struct Selfheal: AsyncParsableCommand {
             CommandGroup(
                 name: "Runs",
                 subcommands: [
-                    Run.self, PauseCommand.self, Resume.self, RetryCommand.self, Runs.self, Show.self,
+                    Run.self, Exec.self, PauseCommand.self, Resume.self, RetryCommand.self, Runs.self, Show.self,
                     ReplayCommand.self,
                 ]
             ),

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Monitoring
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -55,7 +56,7 @@ extension SelfhealConfiguration {
                 continue
             }
             var seen: Set<Permission> = []
-            kept.permissions?[role] = granted.flatMap { limits.compactMap($0.intersection) }
+            kept.permissions?[role] = granted.flatMap { old in limits.compactMap { old.limited(to: $0) } }
                 .filter { seen.insert($0).inserted }
         }
         kept.oidc = self.oidc?.issuer == new.oidc?.issuer ? self.oidc : nil
@@ -63,6 +64,15 @@ extension SelfhealConfiguration {
             kept.oidc?.groupRoles[group] = new.oidc?.groupRoles[group].map { roles.filter($0.contains) }
         }
         return kept
+    }
+}
+
+extension Permission {
+    /// Returns the rights that both grant; a wildcard on either side does not keep the right to ad-hoc commands.
+    fileprivate func limited(to other: Permission) -> Permission? {
+        self.intersection(other).flatMap { common in
+            !common.grantsAdHocCommands || self.grantsAdHocCommands && other.grantsAdHocCommands ? common : nil
+        }
     }
 }
 

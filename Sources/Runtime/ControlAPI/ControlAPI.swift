@@ -16,6 +16,10 @@ package protocol ControlAPI: Sendable {
     ///
     /// The order contains a compiled plan, so only transports on the engine's own machine may offer this operation.
     func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress>
+    /// Starts an ad-hoc command, and streams its progress until it ends or is refused.
+    func exec(_ order: AdHocOrder, as principal: Principal) async -> AsyncStream<RunProgress>
+    /// Returns a listing, a report or a diagnosis of what the caller may read.
+    func read(_ request: ReadRequest, as principal: Principal) async throws(ControlFailure) -> Document
     /// Streams the daemon's log, as one JSON object per line.
     func log(_ request: LogRequest, as principal: Principal) throws(ControlFailure) -> AsyncStream<String>
 }

@@ -75,6 +75,12 @@ package protocol RemoteControl: ControlAPI, AccessRecorder {
         idempotencyKey: String?,
         as principal: Principal
     ) async throws(ControlFailure) -> RunEntry
+    /// Starts an ad-hoc command in the same way.
+    func exec(
+        _ order: AdHocOrder,
+        idempotencyKey: String?,
+        as principal: Principal
+    ) async throws(ControlFailure) -> RunEntry
 
     /// Starts the retry of a run that ended early, and returns once it is stored.
     func retry(_ run: String, _ options: RetryOptions, as principal: Principal) async throws(ControlFailure) -> RunEntry

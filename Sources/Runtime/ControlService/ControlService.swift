@@ -18,6 +18,7 @@ package final class ControlService: Sendable {
     struct Hooks {
         var logReader: LogReader?
         var debugResponder: DebugResponder?
+        var diagnoser: LiveDiagnoser?
     }
 
     package static let socketName = "control.sock"
@@ -33,6 +34,8 @@ package final class ControlService: Sendable {
     let votes = RunTurns()
     let verifier = BackgroundVerifier()
     let simulator = BackgroundSimulator()
+    /// The number of slow reading requests in progress.
+    let slowReads = Atomic(0)
     let hooks = Mutex(Hooks())
     private let server: Mutex<ControlServer?> = Mutex(nil)
 

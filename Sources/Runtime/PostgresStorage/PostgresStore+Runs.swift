@@ -112,7 +112,7 @@ extension PostgresStore {
         case .identifierPrefix(let prefix):
             // The greatest Unicode scalar sorts after every continuation of the prefix.
             return ("id >= $1 AND id < $2 AND \(newest(.max))", [prefix, prefix + "\u{10FFFF}"])
-        case .page(let before, let runbooks, let state, let limit):
+        case .page(let before, let runbooks, let state, let created, let limit):
             let inState =
                 switch state {
                 case RunFilter.unfinishedState: "outcome IS NULL"
@@ -123,9 +123,11 @@ extension PostgresStore {
             let sql = """
                 ($1::text IS NULL OR number < (SELECT number FROM selfheal_run WHERE id = $1))
                 AND ($2::jsonb IS NULL OR runbook = ANY (\(SQL.texts("$2"))))
+                AND ($4::bigint IS NULL OR created_at >= $4 AND created_at < $5::bigint)
                 AND ($3::text IS NULL OR \(inState)) AND \(newest(limit))
                 """
-            return (sql, [before, runbooks.map(SQL.list), state])
+            let period = [created?.lowerBound, created?.upperBound].map { $0.map { "\($0)" } }
+            return (sql, [before, runbooks.map(SQL.list), state] + period)
         }
     }
 

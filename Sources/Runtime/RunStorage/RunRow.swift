@@ -139,5 +139,7 @@ package enum RunFilter: Hashable, Sendable {
     /// Runs whose identifier has this prefix, newest first; at most ``JournalLimits/runsPerListing``.
     case identifierPrefix(String)
     /// Runs that were created before a run, newest first; `state` is a state or an outcome.
-    case page(before: String?, runbooks: [String]?, state: String?, limit: Int)
+    ///
+    /// `created` is a period in Unix milliseconds.
+    case page(before: String?, runbooks: [String]?, state: String?, created: Range<Int64>? = nil, limit: Int)
 }

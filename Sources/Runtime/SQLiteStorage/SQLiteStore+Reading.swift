@@ -96,6 +96,7 @@ extension SQLiteStore {
         before: String?,
         runbooks: [String]?,
         state: String?,
+        created: Range<Int64>?,
         limit: Int
     ) -> (sql: String, arguments: StatementArguments) {
         var sql = " WHERE state <> 'forgotten'"
@@ -103,6 +104,10 @@ extension SQLiteStore {
         if let before {
             sql += " AND number < (SELECT number FROM run WHERE id = ?)"
             arguments += [before]
+        }
+        if let created {
+            sql += " AND created_at >= ? AND created_at < ?"
+            arguments += [created.lowerBound, created.upperBound]
         }
         if let runbooks {
             // The plus keeps SQLite from preferring the runbook's index to that of a rare state.
@@ -139,8 +144,8 @@ extension SQLiteStore {
                 " WHERE state <> 'forgotten' ORDER BY number DESC LIMIT ?",
                 [max(0, min(count, JournalLimits.runsPerListing))]
             )
-        case .page(let before, let runbooks, let state, let limit):
-            Self.pageCondition(before: before, runbooks: runbooks, state: state, limit: limit)
+        case .page(let before, let runbooks, let state, let created, let limit):
+            Self.pageCondition(before: before, runbooks: runbooks, state: state, created: created, limit: limit)
         case .identifierPrefix(let prefix):
             // The greatest Unicode scalar sorts after every continuation of the prefix.
             (

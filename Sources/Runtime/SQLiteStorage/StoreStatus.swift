@@ -29,6 +29,12 @@ package struct StoreStatus: Hashable, Sendable {
         self.lockHolder(StoreDirectory(path: path).lock)
     }
 
+    /// Whether a store's directory exists and belongs to another user, so that only its engine can read it.
+    package static func belongsToAnotherUser(_ path: String) -> Bool {
+        var status = stat()
+        return lstat(StoreDirectory(path: path).path, &status) == 0 && status.st_uid != geteuid()
+    }
+
     /// Reads a store's status.
     ///
     /// Runs in the state `doubtful`, if given, are counted as in doubt.
@@ -106,6 +112,11 @@ package struct StoreStatus: Hashable, Sendable {
 }
 
 extension SQLiteStore {
+    /// The schema of every store that an engine has opened.
+    package static var schemaVersion: Int {
+        StoreSchema.version
+    }
+
     /// The version of the loaded SQLite library.
     package static var libraryVersion: String {
         String(cString: sqlite3_libversion())

@@ -461,7 +461,7 @@ package final class Engine: Sendable {
 
 extension Error {
     /// Whether the error means that a run's journal or plan is corrupt, as opposed to inaccessible.
-    var indicatesCorruption: Bool {
+    package var indicatesCorruption: Bool {
         if case .corrupt? = (self as? StoreError)?.code { true } else { self is ReplayError }
     }
 }

@@ -15,23 +15,30 @@ extension Console {
     private static let timelinePage = 500
 
     func runList(_ visit: Visit) async throws -> HTTPAnswer {
-        let query = RunQuery(
-            runbook: visit[query: "runbook"],
+        var query = RunQuery(
+            runbook: visit[query: "only"],
             state: visit[query: "state"],
             before: visit[query: "before"]
         )
+        (query.search, query.node) = (visit[query: "runbook"], visit[query: "node"])
+        (query.since, query.until) = (visit[query: "since"], visit[query: "until"])
         let page = try await self.control.runs(query, as: visit.principal)
         func address(before: String?) -> String {
-            "runs?runbook=\((query.runbook ?? "").percentEncoded)&state=\((query.state ?? "").percentEncoded)&before=\((before ?? "").percentEncoded)"
+            let pairs = ["only", "runbook", "state", "node", "since", "until"].compactMap { name in
+                visit[query: name].map { "\(name)=\($0.percentEncoded)&" }
+            }
+            return "runs?\(pairs.joined())before=\((before ?? "").percentEncoded)"
         }
         let fields: Fields = [
             "isRuns": true, "list": Self.table(page.runs), "older": page.next.map { address(before: $0) },
-            "filter": query.runbook,
+            "filter": query.search ?? query.runbook, "node": query.node, "since": query.since, "until": query.until,
+            "note": page.note,
             "states": Self.stateFilters.map { state -> Fields in
                 ["value": state, "state": Fields.state(state), "isSelected": state == query.state]
             },
         ]
-        return visit.page("runs", title: "Runs", fields, live: address(before: query.before))
+        // A node filter reads journals, which is too slow to repeat after every event.
+        return visit.page("runs", title: "Runs", fields, live: query.node == nil ? address(before: query.before) : nil)
     }
 
     func runPage(_ visit: Visit) async throws -> HTTPAnswer {

@@ -23,7 +23,8 @@ extension Console {
         return [
             "pause": pause,
             "mayPause": run.summary.outcome == nil && may(.pause) && run.pause?.causes.contains("request") != true,
-            "mayRetry": hasEndedEarly && run.retriedBy == nil && may(.start), "canUndo": run.canUndo ?? false,
+            "mayRetry": hasEndedEarly && run.retriedBy == nil && run.isAdHoc == nil && may(.start),
+            "canUndo": run.canUndo ?? false,
             "leftBehind": run.leftBehind ?? [], "retryOf": run.retryOf, "retriedBy": run.retriedBy,
         ]
     }

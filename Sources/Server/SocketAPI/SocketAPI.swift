@@ -20,10 +20,13 @@ package struct SocketAPI: Sendable {
         do {
             let body = try JSON(parsing: bytes)
             switch body.members?.first?.name {
-            case "carryOut":
+            case "carryOut", "exec":
                 switch try JSONDecoding.decode(from: body) as StartRunRequest {
-                case .carryOut(let order): return await self.start(order)
+                case .carryOut(let order): return Self.reply(await self.api.start(order, as: self.principal))
+                case .exec(let order): return Self.reply(await self.api.exec(order, as: self.principal))
                 }
+            case "read":
+                return await self.read((try JSONDecoding.decode(from: body) as ReadMessage).read)
             case "logLines", "isFollowing":
                 return self.log(try JSONDecoding.decode(from: body))
             case "freeze", "unfreeze", "unfreezeCluster", "why", "status", "closeProblem", "debug":
@@ -41,9 +44,20 @@ package struct SocketAPI: Sendable {
         }
     }
 
-    private func start(_ order: ManualRunOrder) async -> ControlReply {
+    private func read(_ request: ReadRequest) async -> ControlReply {
+        var answer = OperatorAnswer.done("")
+        do {
+            answer.document = try await self.api.read(request, as: self.principal)
+        } catch {
+            answer = .refused(error.text)
+            answer.failure = error
+        }
+        return Self.reply(answer)
+    }
+
+    private static func reply(_ progress: AsyncStream<RunProgress>) -> ControlReply {
         // The stream ends at an event that cannot be encoded, because the client could not follow the run without it.
-        .stream(await self.api.start(order, as: self.principal).mapped { try? JSONEncoding.encode($0).bytes })
+        .stream(progress.mapped { try? JSONEncoding.encode($0).bytes })
     }
 
     private func log(_ request: LogRequest) -> ControlReply {

@@ -8,6 +8,16 @@ import RunVocabulary
 /// The request that starts a run, as it is sent over the socket.
 package enum StartRunRequest: Hashable, Sendable, Codable {
     case carryOut(ManualRunOrder)
+    case exec(AdHocOrder)
+}
+
+/// A ``ReadRequest``, as it is sent over the socket.
+package struct ReadMessage: Hashable, Sendable, Codable {
+    package var read: ReadRequest
+
+    package init(_ request: ReadRequest) {
+        self.read = request
+    }
 }
 
 /// A result or failure of the ``ControlAPI``, reduced to what the command line prints.
@@ -25,6 +35,9 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
     package var retry: RetryPreview?
     /// The order that starts the retry.
     package var order: ManualRunOrder?
+    /// The result of a ``ReadRequest``, or its failure.
+    package var document: Document?
+    package var failure: ControlFailure?
 
     /// Performs a request, and turns a ``ControlFailure`` into a refusal; other errors are thrown.
     package init(_ request: () async throws -> ControlResult) async throws {

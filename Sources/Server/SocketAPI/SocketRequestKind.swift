@@ -13,7 +13,7 @@ package enum SocketRequestKind: Sendable {
 
     package init(of request: [UInt8]) {
         switch (try? JSON(parsing: request))?.members?.first?.name {
-        case "carryOut": self = .run
+        case "carryOut", "exec": self = .run
         case "logLines", "isFollowing": self = .log
         default: self = .single
         }

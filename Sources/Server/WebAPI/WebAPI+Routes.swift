@@ -9,13 +9,21 @@ import RunVocabulary
 extension WebAPI {
     private static let cluster = APIRoute.Parameter(name: "cluster", description: "Only this cluster.")
     private static let runbook = APIRoute.Parameter(name: "runbook", description: "Only this runbook.")
-    private static let idempotencyKey = APIRoute.Parameter(
+    static let idempotencyKey = APIRoute.Parameter(
         name: "Idempotency-Key",
         description: "A repeated request with the same key returns the same run, for 24 hours.",
         isHeader: true
     )
     private static let runFilters: [APIRoute.Parameter] = [
         runbook, cluster, .init(name: "state", description: "A state, an outcome, or 'unfinished'."),
+        .init(name: "outcome", description: "Another name for 'state'."),
+        .init(name: "search", description: "A part of the runbook's name or title, in any case."),
+        .init(
+            name: "node",
+            description: "Only runs with a command or parameter for this node. A request reads 1,000 runs."
+        ),
+        .init(name: "since", description: "The earliest start: an age (30d), a date, a UTC time or Unix milliseconds."),
+        .init(name: "until", description: "The latest start, in the same forms. A date includes its day."),
         .init(name: "before", description: "The 'next' of the previous page."),
         .init(name: "limit", description: "The size of the page: 1 to 500, and 50 by default.", isNumber: true),
     ]
@@ -150,17 +158,7 @@ extension WebAPI {
                 rule: .permission(.read),
                 parameters: Self.runFilters
             ) { call in
-                let query = call.request.query
-                return try await control.runs(
-                    RunQuery(
-                        runbook: query["runbook"],
-                        state: query["state"],
-                        cluster: query["cluster"],
-                        before: query["before"],
-                        limit: call.number("limit")
-                    ),
-                    as: call.principal
-                )
+                try await control.runs(RunQuery(call), as: call.principal)
             },
             .get(
                 "/runs/{run}",
@@ -234,6 +232,24 @@ extension WebAPI {
 
     func confirm(_ request: OperatorRequest, _ call: APIRoute.Call) async throws -> Confirmation {
         Confirmation(message: try await self.control.perform(request, as: call.principal).text)
+    }
+}
+
+extension RunQuery {
+    fileprivate init(_ call: APIRoute.Call) throws(ControlFailure) {
+        let query = call.request.query
+        guard query["state"] == nil || query["outcome"] == nil else {
+            throw ControlFailure(.invalid, "give either 'state' or 'outcome'")
+        }
+        self.init(
+            runbook: query["runbook"],
+            state: query["state"] ?? query["outcome"],
+            cluster: query["cluster"],
+            before: query["before"],
+            limit: try call.number("limit")
+        )
+        (self.search, self.node) = (query["search"], query["node"])
+        (self.since, self.until) = (query["since"], query["until"])
     }
 }
 

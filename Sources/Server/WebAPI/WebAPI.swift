@@ -26,9 +26,9 @@ package struct WebAPI: Sendable {
         ) { _ in
             HTTPAnswer(200, json: OpenAPIDocument.json(of: self.table))
         }
-        return [document] + self.clusterRoutes + self.runbookRoutes + self.runRoutes + self.steeringRoutes + [
-            self.auditRoute
-        ]
+        return [document] + self.clusterRoutes + self.runbookRoutes + self.runRoutes + self.steeringRoutes
+            + self.reportRoutes
+            + [self.execRoute, self.auditRoute]
     }
 
     package var routes: [HTTPRoute] {

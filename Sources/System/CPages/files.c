@@ -47,6 +47,9 @@ static const cpages_file files[] = {
 {"console/properties.mustache", (const unsigned char[]){
 #embed "../../../console/properties.mustache" suffix(,)
 0}},
+{"console/retry.mustache", (const unsigned char[]){
+#embed "../../../console/retry.mustache" suffix(,)
+0}},
 {"console/run-table.mustache", (const unsigned char[]){
 #embed "../../../console/run-table.mustache" suffix(,)
 0}},

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
+import ControlService
 import NodeDiagnosis
 import ProjectFiles
 import RootCauses
@@ -20,7 +22,8 @@ struct Diagnose: AsyncParsableCommand {
         abstract: "Rank the likely causes of a node's failure, with evidence and a recommendation.",
         discussion: """
             It checks DNS, TCP, TLS, the host over SSH, the quorum and the node's rack, and changes nothing. \
-            For a run, it shows the diagnosis that the daemon recorded when the run started.
+            For a run, it shows the diagnosis that the daemon recorded when the run started. With --server, or if \
+            the store belongs to another user, the daemon does the checks.
 
             Exit status: 0 if no node fails and no cause is found, 1 otherwise, 2 for wrong usage or invalid rules, \
             3 for an internal failure.
@@ -31,6 +34,8 @@ struct Diagnose: AsyncParsableCommand {
     var target: String?
 
     @OptionGroup var configuration: ConfigurationOption
+
+    @OptionGroup var remote: ServerOption
 
     @Option(
         help: ArgumentHelp("A rules file to apply after those of the configuration. Repeatable.", valueName: "file")
@@ -48,7 +53,19 @@ struct Diagnose: AsyncParsableCommand {
 
     @OptionGroup var output: JSONOption
 
+    private var query: DiagnosisQuery {
+        DiagnosisQuery(
+            target: self.target,
+            isFresh: self.now || !self.rules.isEmpty,
+            showsFacts: self.facts,
+            isJSON: self.output.isJSON
+        )
+    }
+
     func run() async throws {
+        if let document = try await self.askDaemon() {
+            return try document.print(isJSON: self.output.isJSON)
+        }
         let isAlone = self.listRules && !self.configuration.isNamed && !TextFile.exists(self.configuration.resolvedPath)
         let configuration = try isAlone ? SelfhealConfiguration() : self.configuration.loadForReading()
         let loaded = LoadedRules(configuration.diagnosis.rules + self.rules)
@@ -61,65 +78,53 @@ struct Diagnose: AsyncParsableCommand {
         guard !self.listRules else {
             return self.list(loaded.rules)
         }
-        let diagnosis: Diagnosis
+        let diagnoser: LiveDiagnoser = { [rules = loaded.rules] in try await Diagnoser($1, rules: rules).diagnose($0) }
+        let document: Document
         do {
-            diagnosis = try await self.diagnosis(by: Diagnoser(configuration, rules: loaded.rules), in: configuration)
-        } catch let error as ExitCode {
-            throw error
-        } catch {
-            Terminal.printMessage(EngineError(describing: error).message)
-            throw ExitCode.weFailed
-        }
-        Terminal.output(
-            try self.output.isJSON
-                ? JSONEncoding.encode(diagnosis).prettyText : diagnosis.text(showingFacts: self.facts)
-        )
-        if !diagnosis.affected.isEmpty {
-            throw ExitCode.negativeResult
-        }
-    }
-
-    private func diagnosis(by diagnoser: Diagnoser, in configuration: SelfhealConfiguration) async throws -> Diagnosis {
-        let inventory = configuration.spanningInventory
-        guard let target = self.target else {
-            return try await diagnoser.diagnose(Diagnoser.Subjects(suspects: inventory.nodes.map(\.name)))
-        }
-        guard inventory[NodeName(target)] == nil, !target.hasPrefix("role:") else {
-            return try await diagnoser.diagnose(Diagnoser.Subjects(named: ProbeCommand.nodes([target], in: inventory)))
-        }
-        let (store, run) = try await Self.findRun(target, in: configuration)
-        let recorded = try await store.diagnosis(ofRun: run.text)
-        if let recorded, !self.now, self.rules.isEmpty {
-            Terminal.printMessage("recorded at \(CalendarText.utc(recorded.at)) for run \(run); --now checks again")
-            return recorded
-        }
-        if recorded == nil {
-            Terminal.printMessage("run \(run) has no recorded diagnosis; this is the current state of its nodes")
-        }
-        var subjects = Diagnoser.Subjects(of: try await store.binding(of: run))
-        subjects.named += (recorded?.nodes ?? []).map { NodeName($0.node) }.filter { !subjects.named.contains($0) }
-        return try await diagnoser.diagnose(subjects)
-    }
-
-    private static func findRun(
-        _ prefix: String,
-        in configuration: SelfhealConfiguration
-    ) async throws -> (any Store, RunID) {
-        do throws(StoreError) {
-            let store = try await StoreAccess.open(configuration, for: .reading)
-            return (store, RunID(try await store.findRun(prefix).id))
-        } catch {
-            switch error.code {
-            case .noStore, .unknownRun:
-                let help = DidYouMean.help(for: prefix, among: configuration.spanningInventory.nodes.map(\.name.text))
-                Terminal.printMessage("'\(prefix.printable)' is neither a node nor a run")
-                Terminal.printMessage(
-                    "help: \(help ?? "'selfheal config show' lists the nodes, and 'selfheal runs' the runs")"
-                )
-            case .ambiguousRun: Terminal.printMessage(error.message)
-            default: throw error
+            document = try await self.query.answer(in: configuration, for: nil, by: diagnoser) {
+                try await StoreAccess.open(configuration, for: .reading)
             }
-            throw ExitCode.askedWrongly
+        } catch {
+            try ControlFailure(describing: error).exit()
+        }
+        try document.print(isJSON: self.output.isJSON)
+    }
+
+    /// Returns the diagnosis of a daemon, or `nil` if this process is to do the checks.
+    private func askDaemon() async throws -> Document? {
+        guard self.rules.isEmpty, !self.listRules else {
+            guard self.remote.server == nil else {
+                throw ValidationError("--rules and --list-rules read files on this machine; remove --server")
+            }
+            return nil
+        }
+        let isJSON = self.output.isJSON
+        if let client = try self.remote.client()?.waiting(for: Document.timeLimit) {
+            return try await client.get(
+                ["diagnosis"],
+                query: [
+                    "target": self.target, "now": "\(self.now)", "facts": "\(self.facts)",
+                    "format": isJSON ? "json" : nil,
+                ]
+            )
+        }
+        guard self.configuration.layers.firstEngineSetting == nil,
+            let configuration = self.configuration.loadForOtherUsersEngine()
+        else {
+            return nil
+        }
+        do {
+            return try await OperatorClient(configuration: configuration, timeLimit: Document.timeLimit)
+                .read(.diagnosis(target: self.target, isFresh: self.now, showsFacts: self.facts, isJSON: isJSON))
+        } catch {
+            // Nodes can also be checked with this user's own credentials, but a run is only in the store.
+            guard [.noDaemon, .forbidden].contains(error.kind), self.query.run(in: configuration) == nil else {
+                try error.exit()
+            }
+            Terminal.printMessage(
+                "note: checking the nodes as this user, because the daemon did not: \(error.text.printable)"
+            )
+            return nil
         }
     }
 
@@ -140,7 +145,7 @@ struct Diagnose: AsyncParsableCommand {
         Terminal.output(table.text)
     }
 
-    /// Diagnoses a run for the daemon, which continues without a rules file that has errors.
+    /// Diagnoses the failing nodes of a run that a trigger has started.
     static func triggeredRun(
         _ binding: RunBinding,
         _ configuration: SelfhealConfiguration,
@@ -152,6 +157,15 @@ struct Diagnose: AsyncParsableCommand {
         guard !subjects.named.isEmpty || !subjects.suspects.isEmpty else {
             return nil
         }
+        return try await self.inDaemon(subjects, configuration, hasBegunChanges: hasBegunChanges)
+    }
+
+    /// Diagnoses nodes for the daemon, which continues without a rules file that has errors.
+    static func inDaemon(
+        _ subjects: Diagnoser.Subjects,
+        _ configuration: SelfhealConfiguration,
+        hasBegunChanges: @escaping @Sendable () async -> Bool = { false }
+    ) async throws -> Diagnosis {
         let loaded = LoadedRules(configuration.diagnosis.rules)
         var diagnosis = try await Diagnoser(configuration, rules: loaded.rules, hasBegunChanges: hasBegunChanges)
             .diagnose(subjects)

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
+import ControlService
 import CurlTransfer
 import Doctor
 import DoctorChecks
@@ -71,8 +73,7 @@ struct DoctorCommand: AsyncParsableCommand {
         let clusters = self.cluster.name == nil ? all.perCluster : [configuration]
         async let libraries = Self.libraries()
         async let daemon = DaemonCheck.findings(in: all)
-        let store = await StoreAccess.inspect(configuration)
-        let freeze = await StoreState(configuration: configuration).freeze()
+        let store = await Self.store(of: configuration)
         async let pendingIDs = self.clusterIDs(in: clusters)
         async let complete = ChannelFacts.checking(configuration, within: self.timeout.length.duration)
         let nodes = clusters.flatMap(\.inventory.nodes).filter { $0.pod == nil || $0.ssh != nil }
@@ -82,7 +83,7 @@ struct DoctorCommand: AsyncParsableCommand {
         var examination = DoctorReport(
             libraries: await libraries,
             hosts: hosts.map { HostFinding($0) },
-            store: StoreFinding(StoreFacts(store, directory: configuration.storeDirectory, freeze: freeze)),
+            store: StoreFinding(store),
             channels: await complete + others,
             clusterID: clusterIDs.first
         )
@@ -104,6 +105,30 @@ struct DoctorCommand: AsyncParsableCommand {
             examination.prerequisites += try await trial.findings()
         }
         return examination
+    }
+
+    /// Inspects the store, or asks its engine if it belongs to another user.
+    private static func store(of configuration: SelfhealConfiguration) async -> StoreFacts {
+        let (store, state) = (await StoreAccess.inspect(configuration), StoreState(configuration: configuration))
+        var facts = StoreFacts(store, directory: configuration.storeDirectory, freeze: await state.freeze())
+        guard case .refused = facts.state, state.belongsToAnotherUser else {
+            return facts
+        }
+        do {
+            let document = try await OperatorClient(configuration: configuration).read(.storeCounts)
+            let counts: StoreCounts = try JSONDecoding.decode(from: JSON(parsing: document.text))
+            facts.state = .there(
+                schema: counts.schema,
+                runs: counts.runs,
+                unfinished: counts.unfinished,
+                inDoubt: counts.inDoubt
+            )
+            facts.freeze = counts.freeze?.printable
+        } catch {
+            let failure = ControlFailure(describing: error)
+            facts.state = failure.kind == .noDaemon ? facts.state : .unchecked(failure.text.printable)
+        }
+        return facts
     }
 
     private func clusterIDs(in clusters: [SelfhealConfiguration]) async -> [Finding] {

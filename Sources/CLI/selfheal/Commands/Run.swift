@@ -96,13 +96,7 @@ struct Run: AsyncParsableCommand {
         }
         binding.isStepwise = self.step ? true : nil
         let remoteSession = RemoteSession(configuration, isQuiet: self.quiet)
-        if let setting = self.configuration.layers.firstEngineSetting, await remoteSession.isWatched() {
-            Terminal.printMessage(
-                "the run was not started: a daemon owns the store and would ignore '--set \(setting)'"
-            )
-            Terminal.printMessage("help: put the value in the configuration, which the daemon reloads within a second")
-            throw ExitCode.askedWrongly
-        }
+        try await self.configuration.refuseSettings(ignoredBy: remoteSession)
         try await remoteSession.submitToDaemon(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
         guard incomplete == nil else {
             Terminal.printMessage("the run was not started: the daemon has stopped, and the configuration lacks values")

@@ -2,11 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Glibc
-import RunCore
-import RunPlan
-import RunPorts
-import RunReports
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
@@ -16,14 +13,47 @@ import SystemIO
 struct Runs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "runs",
-        abstract: "List runs, newest first."
+        abstract: "List runs, newest first.",
+        discussion:
+            "A time is an age such as 12h or 30d, a date such as 2026-11-21, or a UTC time such as 2026-11-21T03:42."
     )
+
+    private static let outcomes = RunOutcome.allCases.map(\.rawValue) + [RunFilter.unfinishedState]
 
     @OptionGroup var configuration: ConfigurationOption
 
     @OptionGroup var remote: ServerOption
 
     @OptionGroup var cluster: ClusterFilter
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp("Only runs that started at or after this time.", valueName: "time")
+    )
+    var since: String?
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp("Only runs that started up to this time. A date includes its day.", valueName: "time")
+    )
+    var until: String?
+
+    @Option(help: ArgumentHelp("Only runs of this runbook; @exec for ad-hoc commands.", valueName: "name"))
+    var runbook: String?
+
+    @Option(help: ArgumentHelp("Only runs with this text in their runbook's name or title.", valueName: "text"))
+    var search: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Only runs with a command or parameter for this node. It reads the newest 1,000 runs that pass the other filters.",
+            valueName: "name"
+        )
+    )
+    var node: String?
+
+    @Option(help: "Only runs with this outcome: \(Runs.outcomes.joined(separator: ", ")).")
+    var outcome: String?
 
     @Option(parsing: .unconditional, help: "The number of runs, at least 1.")
     var limit = 20
@@ -35,53 +65,28 @@ struct Runs: AsyncParsableCommand {
         if self.limit < 1 {
             throw ValidationError("--limit must be at least 1")
         }
+        if let outcome = self.outcome, !Self.outcomes.contains(outcome) {
+            throw ValidationError("--outcome must be one of \(Self.outcomes.joined(separator: ", "))")
+        }
+        do {
+            _ = try self.query.period(at: SystemWallClock().now)
+        } catch {
+            throw ValidationError(error.text)
+        }
+    }
+
+    private var query: RunQuery {
+        var query = RunQuery(runbook: self.runbook, state: self.outcome, cluster: self.cluster.name, limit: self.limit)
+        (query.search, query.node, query.since, query.until) = (self.search, self.node, self.since, self.until)
+        return query
     }
 
     func run() async throws {
         if let client = try self.remote.client() {
-            return try await client.printRuns(cluster: self.cluster.name, limit: self.limit, self.format)
+            return try await client.printRuns(self.query, limit: self.limit, self.format)
         }
-        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
-        let store = try await JournalReader.open(configuration)
-        let status = StoreState(configuration: configuration)
-        let isDriven = await status.hasEngine()
-        let home = try configuration.selectingOrExit(self.cluster.name).inventory.home
-        let runs = try await store.reporting { store in
-            var runs: [(summary: RunSummary, clusters: RunClusters)] = []
-            let searched = self.cluster.name == nil ? self.limit : JournalLimits.runsPerListing
-            for summary in try await store.runs(.latest(searched)) where runs.count < self.limit {
-                let clusters = try await store.clusters(ofRun: summary.id)
-                if self.cluster.name == nil || clusters.homes.contains(home) {
-                    runs.append((summary, clusters))
-                }
-            }
-            return runs
-        }
-        switch self.format {
-        case .json:
-            let objects = runs.map {
-                JSON.object(($0.summary.json.members ?? []) + $0.clusters.json(in: configuration))
-            }
-            Terminal.output(JSON.array(objects).prettyText)
-        case .text:
-            guard !runs.isEmpty else {
-                Terminal.printMessage("there are no runs yet")
-                return
-            }
-            await status.printFreezeNotice()
-            let showsClusters = configuration.hasSeveralClusters || runs.contains { $0.clusters != RunClusters() }
-            let titles = ["RUN", "RUNBOOK", "STATE", "REQUESTED BY", "STARTED", "TOOK"]
-            var table = TextTable(titles + (showsClusters ? ["CLUSTER"] : []))
-            for (run, clusters) in runs {
-                let started = CalendarText.utc(Instant(milliseconds: run.createdAt))
-                let took = run.took(isDriven: isDriven)
-                let names = showsClusters ? [clusters.names(in: configuration).joined(separator: ", ")] : []
-                table.add(
-                    [run.id, run.runbook, run.status(isDriven: isDriven), run.requestedBy, started, took] + names
-                )
-            }
-            Terminal.output(table.text)
-        }
+        let isJSON = self.format == .json
+        try await self.configuration.read(.runList(self.query, isJSON: isJSON)).print(isJSON: isJSON)
     }
 }
 
@@ -112,45 +117,14 @@ struct Show: AsyncParsableCommand {
         if let client = try self.remote.client() {
             return try await client.printRun(self.run, isBrief: self.brief, isAbsolute: self.absolute, self.format)
         }
-        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
-        let store = try await JournalReader.open(configuration)
-        let summary = try await store.reporting { store -> RunSummary? in
-            if let prefix = self.run {
-                return try await store.findRun(prefix)
-            }
-            return try await store.runs(.latest(1)).first
-        }
-        guard let summary else {
-            Terminal.printMessage("there are no runs yet")
-            throw ExitCode.negativeResult
-        }
-        let id = RunID(summary.id)
-        let (binding, events) = try await store.reporting { store in
-            (try await store.binding(of: id), try await store.events(of: id))
-        }
-        let story = RunReport(binding: binding, events: events)
-        switch self.format {
-        case .json:
-            let details = [
-                JSONMember("plan_digest", .string(summary.planDigest)), JSONMember("records", story.records),
-            ]
-            let clusters = RunClusters(of: binding).json(in: configuration)
-            Terminal.output(JSON.object((summary.json.members ?? []) + clusters + details).prettyText)
-        case .text:
-            let isDriven = await StoreState(configuration: configuration).hasEngine()
-            let style = RunReport.Manner(
-                isBrief: self.brief,
-                isAbsolute: self.absolute,
-                isDriven: isDriven,
-                width: Terminal.width(of: STDERR_FILENO)
-            )
-            let requestedAt = Instant(milliseconds: summary.createdAt)
-            Terminal.output(story.text(requestedAt: requestedAt, planDigest: summary.planDigest, style).printableLines)
-        }
-        if let problem = story.problem {
-            Terminal.printMessage("the journal does not match the plan: \(problem)")
-            throw ExitCode.weFailed
-        }
+        let request = ReadRequest.timeline(
+            run: self.run,
+            isBrief: self.brief,
+            isAbsolute: self.absolute,
+            width: Terminal.width(of: STDERR_FILENO),
+            isJSON: self.format == .json
+        )
+        try await self.configuration.read(request).print(isJSON: self.format == .json)
     }
 }
 
@@ -162,15 +136,19 @@ struct JournalReader {
         do throws(StoreError) {
             return JournalReader(store: try await StoreAccess.open(configuration, for: .reading))
         } catch {
-            if case .noStore = error.code {
-                let place =
-                    configuration.storePostgres == nil ? "directory '\(configuration.storeDirectory)'" : "database"
-                Terminal.printMessage("there are no runs yet: the \(place) has no store")
-                throw ExitCode.negativeResult
-            }
-            Terminal.printMessage(error.message)
-            throw ExitCode.weFailed
+            try self.exit(after: error, opening: configuration)
         }
+    }
+
+    /// Reports that a store could not be opened.
+    static func exit(after error: StoreError, opening configuration: SelfhealConfiguration) throws -> Never {
+        if case .noStore = error.code {
+            let place = configuration.storePostgres == nil ? "directory '\(configuration.storeDirectory)'" : "database"
+            Terminal.printMessage("there are no runs yet: the \(place) has no store")
+            throw ExitCode.negativeResult
+        }
+        Terminal.printMessage(error.message)
+        throw ExitCode.weFailed
     }
 
     /// Runs `body`, and reports any store error with a message and an exit status.

@@ -47,12 +47,13 @@ struct ConfigurationLayersOption: ParsableArguments {
 /// The `--config` option, for every command that needs the cluster.
 struct ConfigurationOption: ParsableArguments {
     static let defaultPath = "selfheal.yaml"
+    static let packagedPath = "/etc/selfheal/selfheal.yaml"
     static let discovery = NodeDiscovery()
 
     @Option(
         name: .customLong("config"),
         help:
-            "The configuration file. Overrides SELFHEAL_CONFIG and CONFIG_PATH. (default: \(ConfigurationOption.defaultPath))"
+            "The configuration file. Overrides SELFHEAL_CONFIG and CONFIG_PATH. (default: \(ConfigurationOption.defaultPath), or for an installed program \(ConfigurationOption.packagedPath))"
     )
     var path: String?
 
@@ -69,9 +70,22 @@ struct ConfigurationOption: ParsableArguments {
         return self.path ?? Environment["SELFHEAL_CONFIG"] ?? fallback
     }
 
+    /// Whether the current directory has no configuration, and this is an installed program whose service has one.
+    ///
+    /// A program in a build directory never acts on the machine's daemon by accident.
+    private static let usesPackagedFile: Bool = {
+        guard !NewFile.exists(ConfigurationOption.defaultPath), TextFile.exists(ConfigurationOption.packagedPath),
+            let program = realpath("/proc/self/exe", nil)
+        else {
+            return false
+        }
+        defer { free(program) }
+        return TextFile.exists("\(TextFile.directory(of: String(cString: program)))/../share/selfheal/selfheal.yaml")
+    }()
+
     var resolvedPath: String {
         guard let path = self.namedPath else {
-            return Self.defaultPath
+            return Self.usesPackagedFile ? Self.packagedPath : Self.defaultPath
         }
         // A shell leaves the tilde in `--config=~/FILE` and in quotes.
         if path.hasPrefix("~/"), let home = Environment["HOME"] {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ArgumentParser
 import ControlService
 import Glibc
 import NodeDiscovery
@@ -10,6 +11,16 @@ import SelfhealEngine
 
 /// The duties of a daemon that a command takes on while it is the store's engine.
 extension ConfigurationOption {
+    /// Exits with status 2 if a daemon would execute the run, and would ignore a `--set`.
+    func refuseSettings(ignoredBy session: RemoteSession) async throws {
+        guard let setting = self.layers.firstEngineSetting, await session.isWatched() else {
+            return
+        }
+        Terminal.printMessage("the run was not started: a daemon owns the store and would ignore '--set \(setting)'")
+        Terminal.printMessage("help: put the value in the configuration, which the daemon reloads within a second")
+        throw ExitCode.askedWrongly
+    }
+
     /// Saves the discovered nodes, and applies removals of access from the files until the task is cancelled.
     func accompany(_ control: ControlService) -> Task<Void, Never> {
         let engine = control.engine

@@ -18,7 +18,7 @@ extension ConfigurationOption {
         }
         let configuration = try self.loadStandalone()
         Terminal.printMessage(
-            "note: there is no \(self.resolvedPath), so no nodes or channels; the store is \(configuration.storeDirectory)"
+            "note: there is no \(Self.defaultPath), so no nodes or channels; the store is \(configuration.storeDirectory)"
         )
         return configuration
     }
@@ -29,11 +29,11 @@ extension ConfigurationOption {
     }
 
     private var isAbsent: Bool {
-        !self.isNamed && !NewFile.exists(self.resolvedPath)
+        !self.isNamed && !NewFile.exists(Self.defaultPath)
     }
 
     private func loadStandalone() throws -> SelfhealConfiguration {
-        let file = SourceFile(path: self.resolvedPath, text: "cluster: { name: main }")
+        let file = SourceFile(path: Self.defaultPath, text: "cluster: { name: main }")
         let document = YAMLDocument.parse(file, features: .configuration)
         return try self.report(SelfhealConfiguration.load(document, from: self.layers.sources, baseDirectory: "."))
             .configuration

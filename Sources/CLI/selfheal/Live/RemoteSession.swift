@@ -73,11 +73,16 @@ final class RemoteSession: Sendable {
 
     /// Submits an order and follows its run, as ``submitToDaemon(_:source:isAnyway:)`` does.
     func submit(_ order: ManualRunOrder) async throws {
+        try await self.submit(.carryOut(order))
+    }
+
+    /// Does the same for any request that starts a run.
+    func submit(_ request: StartRunRequest) async throws {
         var viewerTasks = ViewerTasks()
         defer { viewerTasks.leave() }
         var isTaken = true
         do {
-            let isThere = try await self.line.follow(.carryOut(order)) { update in
+            let isThere = try await self.line.follow(request) { update in
                 isTaken = try self.handleUpdate(update, &viewerTasks)
                 return isTaken
             }

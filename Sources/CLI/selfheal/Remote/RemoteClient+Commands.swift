@@ -13,17 +13,23 @@ extension RemoteClient {
     private static let pollInterval = Duration.milliseconds(500)
     private static let maxPage = 500
 
-    func printRuns(cluster: String?, limit: Int, _ format: OutputFormat) async throws {
+    func printRuns(_ query: RunQuery, limit: Int, _ format: OutputFormat) async throws {
         var runs: [RunEntry] = []
-        var before: String?
+        var page = RunPage(runs: [])
         repeat {
-            let size = cluster == nil ? min(limit - runs.count, Self.maxPage) : Self.maxPage
-            let page: RunPage = try await self.get(
+            page = try await self.waiting(for: Document.timeLimit).get(
                 ["runs"],
-                query: ["cluster": cluster, "before": before, "limit": "\(size)"]
+                query: [
+                    "cluster": query.cluster, "runbook": query.runbook, "search": query.search, "state": query.state,
+                    "node": query.node, "since": query.since, "until": query.until, "before": page.next,
+                    "limit": "\(min(limit - runs.count, Self.maxPage))",
+                ]
             )
-            (runs, before) = (Array((runs + page.runs).prefix(limit)), page.next)
-        } while before != nil && runs.count < limit
+            runs += page.runs
+        } while page.next != nil && page.note == nil && runs.count < limit
+        if let note = page.note {
+            Terminal.printMessage(RunPage.advice(after: note.printable))
+        }
         guard format == .text else {
             return Terminal.output(try JSONEncoding.encode(runs).prettyText)
         }
@@ -35,15 +41,21 @@ extension RemoteClient {
                 run.clusters.joined(separator: ", "),
             ])
         }
-        runs.isEmpty ? Terminal.printMessage("there are no runs yet") : Terminal.output(table.text.printableLines)
+        runs.isEmpty ? Terminal.printMessage(query.emptyResultText) : Terminal.output(table.text.printableLines)
     }
 
-    func printRun(_ id: String?, isBrief: Bool, isAbsolute: Bool, _ format: OutputFormat) async throws {
+    /// Returns the given id, or that of the newest run.
+    func runOrNewest(_ id: String?) async throws -> String {
         let newest: RunPage? = id == nil ? try await self.get(["runs"], query: ["limit": "1"]) : nil
         guard let id = id ?? newest?.runs.first?.run else {
             Terminal.printMessage("there are no runs yet")
             throw ExitCode.negativeResult
         }
+        return id
+    }
+
+    func printRun(_ given: String?, isBrief: Bool, isAbsolute: Bool, _ format: OutputFormat) async throws {
+        let id = try await self.runOrNewest(given)
         var run: RunDetail = try await self.get(["runs", id], query: ["from": "0"])
         while run.timeline.count < run.timelineLength {
             let known = run.timeline
@@ -59,7 +71,7 @@ extension RemoteClient {
         let head = [
             "run          \(entry.run)", "runbook      \(entry.runbook): \(entry.title)",
             "requested    by \(entry.requestedBy) at \(CalendarText.utc(Instant(milliseconds: entry.createdAt)))",
-            run.cause.map { "cause        \($0)" }, "cluster      \(entry.clusters.joined(separator: ", "))",
+            run.cause.map { "trigger      \($0)" }, "cluster      \(entry.clusters.joined(separator: ", "))",
             parameters.isEmpty ? nil : "parameters   \(parameters.joined(separator: ", "))",
             "outcome      \(entry.outcome ?? "unfinished: \(entry.state)")", "",
         ]
@@ -90,25 +102,32 @@ extension RemoteClient {
 
     /// Starts a run and follows it to its end; the run continues if this command is interrupted.
     func run(_ runbook: String, _ options: RunOptions, isQuiet: Bool) async throws {
-        try await self.follow(
-            try await self.post(["runbooks", Self.name(of: runbook), "start"], options),
-            isQuiet: isQuiet
-        )
+        try await self.follow(self.post(["runbooks", Self.name(of: runbook), "start"], options), isQuiet: isQuiet)
     }
 
-    /// Follows a run that has just been started, and exits with its status.
-    func follow(_ started: RunEntry, isQuiet: Bool) async throws {
+    /// Starts an ad-hoc command, follows it, and prints each node's output at the end.
+    func exec(_ order: AdHocOrder) async throws {
+        try await self.follow(self.post(["exec"], order), isQuiet: false, printsOutput: true)
+    }
+
+    /// Follows a run to its end; with `printsOutput`, the commands' output follows the timeline in place of its excerpts.
+    func follow(_ started: RunEntry, isQuiet: Bool, printsOutput: Bool = false) async throws {
         var entry = started
         Terminal.printMessage("run \(entry.run): \(entry.runbook); it continues without this terminal")
         var shown = 0
         while true {
             let run: RunDetail = try await self.get(["runs", entry.run], query: ["from": "\(shown)"])
-            for line in isQuiet ? [] : run.timeline {
+            for line in isQuiet ? [] : run.timeline where !printsOutput || !line.text.hasPrefix("│") {
                 Terminal.printMessage(line.line.text(since: Instant(milliseconds: entry.createdAt)).printableLines)
             }
             (entry, shown) = (run.summary, shown + run.timeline.count)
             if shown >= run.timelineLength {
                 guard entry.outcome == nil, entry.state != "stopped" else {
+                    for command in printsOutput ? run.commands : [] {
+                        for line in [command.stdout, command.stderr].flatMap({ $0.split(separator: "\n") }) {
+                            Terminal.printMessage("\(command.target ?? "") │ \(line)".printable)
+                        }
+                    }
                     break
                 }
                 try await Task.sleep(for: Self.pollInterval, clock: .continuous)

@@ -81,7 +81,6 @@ struct ServerOption: ParsableArguments {
 
 /// Calls the HTTP API of a daemon, and ends the command with the usual exit status if that fails.
 struct RemoteClient {
-    private static let timeout = Duration.seconds(30)
     private static let responseLimit = 64 << 20
 
     let address: String
@@ -89,12 +88,20 @@ struct RemoteClient {
     fileprivate let authorities: String?
     private let identity: TLSConnection.Identity?
     private let transfer = CurlTransfer()
+    private var timeout = Duration.seconds(30)
 
     fileprivate init(address: String, token: Secret<String>?, authorities: String?, identity: TLSConnection.Identity?) {
         self.identity = identity
         self.address = address
         self.token = token
         self.authorities = authorities
+    }
+
+    /// Returns the client with another time limit for each request.
+    func waiting(for timeout: Duration) -> RemoteClient {
+        var client = self
+        client.timeout = timeout
+        return client
     }
 
     func get<Result: Decodable>(_ path: [String], query: KeyValuePairs<String, String?> = [:]) async throws -> Result {
@@ -122,7 +129,7 @@ struct RemoteClient {
             url: "\(self.address)\(WebAPI.prefix)/\(path.map(Self.escaped).joined(separator: "/"))\(query)",
             headers: [HTTPHeader("Content-Type", "application/json")],
             body: body,
-            timeout: Self.timeout,
+            timeout: self.timeout,
             responseLimit: Self.responseLimit,
             trustedAuthorities: self.authorities
         )

@@ -75,6 +75,7 @@ package struct Admission: Sendable {
     /// The nodes of other clusters that the inventory lacks, whose changes count against their own limits.
     package var nodesElsewhere: Set<NodeName> = []
     private let isForMassFailure: Bool
+    private let isAdHoc: Bool
     private let panicThreshold: Int
     /// The number of actions that changed each target, including those in progress.
     private var changed: [NodeName: Int] = [:]
@@ -89,6 +90,7 @@ package struct Admission: Sendable {
         self.inventory = binding.inventory
         self.isUnattended = isUnattended
         self.isForMassFailure = binding.plan.isForMassFailure
+        self.isAdHoc = binding.plan.isAdHoc
         self.panicThreshold = panicThreshold
         self.hasActed = !earlier.isEmpty
         for target in earlier.compactMap({ $0.changedTarget(in: binding.inventory) }) {
@@ -96,9 +98,9 @@ package struct Admission: Sendable {
         }
     }
 
-    /// The limits that apply to this run.
+    /// The limits that apply to this run; an ad-hoc command has had no review, so it gets those of a triggered run.
     package func limits(_ configured: BlastRadiusLimits) -> BlastRadiusLimits {
-        self.isUnattended ? configured.unattended : configured
+        self.isUnattended || self.isAdHoc ? configured.unattended : configured
     }
 
     // MARK: Checks

@@ -243,6 +243,9 @@ package struct Decision: Hashable, Sendable, Codable {
         }
     }
 
+    /// The end of the reason of every decision that is ``Kind/observed``.
+    package static let observationText = "'autonomy: observe' only notifies, so no run was started"
+
     package var runbook: String
     package var kind: Kind
     package var at: Instant

@@ -314,8 +314,7 @@ extension MonitorMachine {
         case .start: because = nil
         case .ask(let why): because = why
         case .observe:
-            let text = "'autonomy: observe' only notifies, so no run was started"
-            self.answer(waiting, .observed, "\(reason); \(text)")
+            self.answer(waiting, .observed, "\(reason); \(Decision.observationText)")
             let parameters = try? runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
             self.reportPlannedRun(for: self.problem(of: waiting), runbook, parameters ?? runbook.parameters, reason)
             return false

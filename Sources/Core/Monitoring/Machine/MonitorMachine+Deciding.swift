@@ -67,7 +67,7 @@ extension MonitorMachine {
     mutating func decide(_ decision: Decision) {
         let last = self.decisions.updateValue(decision, forKey: decision.runbook)
         self.history.add(decision)
-        if last?.kind != decision.kind || decision.kind == .started {
+        if last?.kind != decision.kind || decision.kind == .started || decision.kind == .observed {
             self.effects.append(.decided(decision))
         }
     }

@@ -92,7 +92,7 @@ extension MonitorMachine {
                 runbook.decision(
                     .observed,
                     at: self.now,
-                    "\(reason); 'autonomy: observe' only notifies, so no run was started"
+                    "\(reason); \(Decision.observationText)"
                 )
             )
             self.reportPlannedRun(for: self.problem(of: firing, of: runbook), runbook, parameters, summary)

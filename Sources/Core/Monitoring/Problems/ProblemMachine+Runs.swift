@@ -114,7 +114,9 @@ extension ProblemMachine {
         let hasOwnProblem = self.open[Self.key(ofRun: run, of: key.runbook)]?.obstacle != nil
         let ending = "run \(run) ended as \(outcome.rawValue)"
         if key.source == .run {
-            if !hasOwnProblem, remarks.needsOperator(outcome) {
+            // A reading command such as `grep` often fails, and its requester has seen the result.
+            let isQuery = key.runbook == Plan.adHocRunbook && !remarks.hasActed
+            if !hasOwnProblem, !isQuery, remarks.needsOperator(outcome) {
                 self.leave(.unfixed, remarks.lastPage ?? "it ended as \(outcome.rawValue)", after: run, of: problem)
             } else if !hasOwnProblem {
                 self.close(key, "Run \(run) ended as \(outcome.rawValue).")

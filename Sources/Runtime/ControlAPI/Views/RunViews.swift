@@ -59,6 +59,13 @@ package struct RunQuery: Hashable, Sendable, Codable {
     /// A state, an outcome, or `unfinished`.
     package var state: String?
     package var cluster: String?
+    /// A part of the runbook's name or title, in any case.
+    package var search: String?
+    /// A node that a command of the run was meant for, or that one of its parameters names.
+    package var node: String?
+    /// The first and the last time of creation, each as an age, a date, a UTC time or Unix milliseconds.
+    package var since: String?
+    package var until: String?
     /// The `next` of the previous page.
     package var before: String?
     package var limit: Int?
@@ -77,10 +84,20 @@ package struct RunQuery: Hashable, Sendable, Codable {
         self.limit = limit
     }
 
+    /// The message for a listing without runs.
+    package var emptyResultText: String {
+        [self.runbook, self.state, self.search, self.node, self.since, self.until].contains { $0 != nil }
+            ? "no run matches the filters" : "there are no runs yet"
+    }
+
     private enum CodingKeys: String, CodingKey {
         case runbook = "runbook"
         case state = "state"
         case cluster = "cluster"
+        case search = "search"
+        case node = "node"
+        case since = "since"
+        case until = "until"
         case before = "before"
         case limit = "limit"
     }
@@ -91,15 +108,23 @@ package struct RunPage: Hashable, Sendable, Codable {
     package var runs: [RunEntry]
     /// The `before` of the next page, or `nil` on the last one.
     package var next: String?
+    /// The reason that matching runs may be missing from the page, or `nil`.
+    package var note: String?
 
     package init(runs: [RunEntry], next: String? = nil) {
         self.runs = runs
         self.next = next
     }
 
+    /// Returns a page's note for the command line, which has no next page.
+    package static func advice(after note: String) -> String {
+        "\(note); to search other runs, use --until, --since or --runbook"
+    }
+
     private enum CodingKeys: String, CodingKey {
         case runs = "runs"
         case next = "next"
+        case note = "note"
     }
 }
 
@@ -127,6 +152,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var isPaging = false
     /// The observation that its trigger has resolved, if there has been one.
     package var causeEnded: String?
+    /// `true` for a run of `selfheal exec`, and otherwise `nil`.
+    package var isAdHoc: Bool?
     package var pause: PauseDetail?
     /// The nodes that an ended run has left stopped, and its steps that were not undone or cleaned up.
     package var leftBehind: [String]?
@@ -186,6 +213,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case retryOf = "retry_of"
         case retriedBy = "retried_by"
         case isPaging = "is_paging"
+        case isAdHoc = "is_ad_hoc"
     }
 }
 

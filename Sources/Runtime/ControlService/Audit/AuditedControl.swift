@@ -16,6 +16,9 @@ extension ControlService {
 
 /// Records the requests that arrive on the control socket.
 struct AuditedControl: ControlAPI {
+    /// The characters of a refused program's name that are recorded.
+    private static let programLength = 200
+
     let service: ControlService
 
     func perform(_ request: OperatorRequest, as principal: Principal) async throws(ControlFailure) -> ControlResult {
@@ -50,13 +53,34 @@ struct AuditedControl: ControlAPI {
 
     /// Records only a refusal, because a run that starts has its own record.
     func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
-        let progress = await self.service.start(order, as: principal)
-        let (audit, runbook) = (self.service.accessLog, order.plan.runbook)
+        self.recordingRefusal(in: await self.service.start(order, as: principal), "run", order.plan.runbook, principal)
+    }
+
+    func exec(_ order: AdHocOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
+        let program = String((order.command.first ?? "").prefix(Self.programLength))
+        return self.recordingRefusal(in: await self.service.exec(order, as: principal), "exec", program, principal)
+    }
+
+    func read(_ request: ReadRequest, as principal: Principal) async throws(ControlFailure) -> Document {
+        var access = AccessRecord(principal: principal, operation: request.operation)
+        (access.run, access.isRead) = (request.auditedRun, request.isRead)
+        return try await self.service.accessLog.recording(access) { (_) async throws(ControlFailure) in
+            try await self.service.read(request, as: principal)
+        }
+    }
+
+    private func recordingRefusal(
+        in progress: AsyncStream<RunProgress>,
+        _ operation: String,
+        _ subject: String,
+        _ principal: Principal
+    ) -> AsyncStream<RunProgress> {
+        let audit = self.service.accessLog
         return AsyncStream<RunProgress> { () async -> RunProgress? in
             for await element in progress {
                 if case .refused(let failure) = element {
                     await audit.record(
-                        AccessRecord(principal: principal, operation: "run", refusal: "\(runbook): \(failure.text)")
+                        AccessRecord(principal: principal, operation: operation, refusal: "\(subject): \(failure.text)")
                     )
                 }
                 return element
@@ -153,6 +177,27 @@ extension DaemonRequest: AuditedRequest {
     }
 
     var auditedRun: String? { nil }
+}
+
+extension ReadRequest: AuditedRequest {
+    var operation: String {
+        switch self {
+        case .runList: "runs"
+        case .timeline: "show"
+        case .runReport, .runTest, .periodReport: "report"
+        case .diagnosis: "diagnose"
+        case .storeCounts: "doctor"
+        }
+    }
+
+    var auditedRun: String? {
+        switch self {
+        case .timeline(let run, _, _, _, _), .runReport(let run, _), .runTest(let run, _): run
+        case .runList, .periodReport, .diagnosis, .storeCounts: nil
+        }
+    }
+
+    var isRead: Bool { true }
 }
 
 extension CredentialRequest: AuditedRequest {

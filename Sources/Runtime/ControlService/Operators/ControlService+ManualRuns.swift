@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+import Monitoring
 import RunCore
 import RunExecutor
 package import RunPlan
@@ -28,8 +29,13 @@ extension ControlService {
         }
     }
 
-    /// Starts a run with a given id, or with a new one.
-    func start(_ order: ManualRunOrder, named id: RunID?, as principal: Principal) async -> AsyncStream<RunProgress> {
+    /// Starts a run with a given id, or with a new one; `isOwn` means that the plan did not come from the caller.
+    func start(
+        _ order: ManualRunOrder,
+        named id: RunID?,
+        isOwn: Bool = false,
+        as principal: Principal
+    ) async -> AsyncStream<RunProgress> {
         let follower = RunFollower()
         do throws(ControlFailure) {
             let configuration = try self.configuration.cluster(named: order.cluster)
@@ -45,6 +51,7 @@ extension ControlService {
             let binding = try await self.bind(
                 order,
                 named: id ?? daemon.nextRun(),
+                isOwn: isOwn,
                 for: principal,
                 in: configuration,
                 monitor
@@ -67,7 +74,14 @@ extension ControlService {
     /// Validates and binds an order for an engine that is no daemon, whose own process then drives the run.
     package func binding(of order: ManualRunOrder, named id: RunID) async throws(ControlFailure) -> RunBinding {
         let configuration = try self.configuration.cluster(named: order.cluster)
-        return try await self.bind(order, named: id, for: configuration.localPrincipal, in: configuration, nil)
+        return try await self.bind(
+            order,
+            named: id,
+            isOwn: false,
+            for: configuration.localPrincipal,
+            in: configuration,
+            nil
+        )
     }
 
     /// Validates a request and binds it to the engine's configuration.
@@ -76,6 +90,7 @@ extension ControlService {
     private func bind(
         _ order: ManualRunOrder,
         named id: RunID,
+        isOwn: Bool,
         for principal: Principal,
         in configuration: SelfhealConfiguration,
         _ monitor: (any AttachedMonitor)?
@@ -86,8 +101,10 @@ extension ControlService {
         guard !settled.diagnostics.hasErrors else {
             throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))
         }
+        // `earlierWork` compares the plan of a retry with the stored one.
+        let isOwnAdHoc = order.plan.isAdHoc && (isOwn || order.retry != nil)
         // An arbitrary runbook can do anything that the engine's user can, so socket access is not enough.
-        guard principal.isPrivileged || monitor?.watches(settled.plan) == true else {
+        guard principal.isPrivileged || isOwnAdHoc || monitor?.watches(settled.plan) == true else {
             throw ControlFailure(
                 .forbidden,
                 "'\(order.plan.runbook)' is not watched or differs from the watched version, so only the "
@@ -113,6 +130,9 @@ extension ControlService {
             secrets: order.secrets
         )
         try principal.require(.start, on: order.plan.runbook, inEach: configuration.clusterNames(of: binding))
+        if binding.plan.isAdHoc {
+            try principal.requireExec(inEach: configuration.clusterNames(of: binding))
+        }
         binding.isStepwise = order.isStepwise ? true : nil
         binding.retry = try await self.earlierWork(for: order, as: principal)
         let fit = Preflight(

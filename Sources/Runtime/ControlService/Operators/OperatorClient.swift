@@ -78,6 +78,33 @@ package struct OperatorClient: Sendable {
         }
     }
 
+    /// Asks the running engine for a document.
+    ///
+    /// - Throws: ``ControlFailure/noDaemon`` if no engine is running, and a refusal if its socket is closed to this user.
+    package func read(_ request: ReadRequest) async throws(ControlFailure) -> Document {
+        let answer: OperatorAnswer
+        do {
+            let path = "\(self.configuration.storeDirectory)/\(ControlService.socketName)"
+            let client = try ControlClient.connect(path: path, limits: .engine)
+            defer { client.close() }
+            let reply = try await client.request(
+                JSONEncoding.encode(ReadMessage(request)).bytes,
+                timeout: self.timeLimit
+            )
+            answer = try JSONDecoding.decode(from: JSON(parsing: reply, limits: .ofStoredData))
+        } catch let error as ControlError where [.noEngine, .staleSocket].contains(error.code) {
+            throw .noDaemon
+        } catch let error as ControlError where error.code == .forbidden {
+            throw ControlFailure(.forbidden, error.message)
+        } catch {
+            throw ControlFailure(describing: error)
+        }
+        guard let document = answer.document else {
+            throw answer.failure ?? ControlFailure(.unavailable, answer.text)
+        }
+        return document
+    }
+
     private func askStore(
         _ request: some AuditedRequest,
         _ body: (AccessLog) async throws -> ControlResult

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+import Monitoring
 import RunCore
 import RunPlan
 import RunStorage
@@ -77,6 +78,9 @@ extension ControlService {
         let binding = try await self.store.binding(of: run)
         let name = binding.plan.runbook
         try principal.require(.read, on: name, inEach: self.configuration.clusterNames(of: binding))
+        if binding.plan.isAdHoc {
+            try principal.requireExec(inEach: self.configuration.clusterNames(of: binding))
+        }
         let plan = try RetryPlan(
             after: try await self.store.events(of: run),
             of: binding,
@@ -89,6 +93,9 @@ extension ControlService {
             RunbookVersion(plan: $0.plan, source: $0.source)
         }
         let current = runbook ?? loaded ?? own
+        guard !binding.plan.isAdHoc || current.plan == own.plan && current.source == own.source else {
+            throw ControlFailure(.invalid, "run \(run) is an ad-hoc command, which a retry cannot change")
+        }
         guard current.plan.runbook == name else {
             throw ControlFailure(
                 .invalid,
@@ -101,7 +108,7 @@ extension ControlService {
         preview.editDigest =
             preview.difference.isEmpty
             ? nil : ContentDigest(of: (preview.difference.joined() + current.source).utf8).short
-        preview.storedFrom = runbook == nil && loaded == nil ? binding.plan.source : nil
+        preview.storedFrom = runbook == nil && loaded == nil && !binding.plan.isAdHoc ? binding.plan.source : nil
         var work = isStartingOver ? EarlierWork(run: run) : plan.work
         work.isUnattended = options.unattended ?? false
         return PreparedRetry(preview: preview, order: binding.order(running: current, options), work: work)

@@ -21,28 +21,14 @@ extension ControlService {
         guard (1...Self.maxPage).contains(limit) else {
             throw ControlFailure(.invalid, "'limit' must be 1 to \(Self.maxPage)")
         }
-        var cluster: String?
-        if let name = query.cluster {
-            cluster = try self.configuration.cluster(named: name).inventory.clusterName
-        }
-        let readable = principal.permissions.filter { $0.allows(.read, on: nil) }.map(\.resource)
-        let runbooks = query.runbook.map { [$0] } ?? (readable.contains(Permission.everything) ? nil : readable)
-        return try await ControlFailure.describing {
-            let found = try await self.store.runs(
-                .page(before: query.before, runbooks: runbooks, state: query.state, limit: limit + 1)
+        return try await self.reading(isSlow: query.node != nil) {
+            let matches = try await self.history(for: principal).search(query, limit: limit)
+            var page = RunPage(
+                runs: matches.runs.map { self.entry(of: $0.summary, in: $0.clusters) },
+                next: matches.next
             )
-            var runs: [RunEntry] = []
-            for summary in found.prefix(limit) {
-                runs.append(try await self.entry(of: summary))
-            }
-            // The cluster is not a column, so a page that is filtered by it can be short.
-            return RunPage(
-                runs: runs.filter {
-                    (cluster.map($0.clusters.contains) ?? true)
-                        && principal.may(.read, on: $0.runbook, inEach: $0.clusters)
-                },
-                next: found.count > limit ? runs.last?.run : nil
-            )
+            page.note = matches.note
+            return page
         }
     }
 
@@ -94,10 +80,13 @@ extension ControlService {
     }
 
     func entry(of summary: RunSummary) async throws -> RunEntry {
-        let configuration = self.configuration
         let clusters =
-            configuration.hasSeveralClusters ? try await self.store.clusters(ofRun: summary.id) : RunClusters()
-        return RunEntry(
+            self.configuration.hasSeveralClusters ? try await self.store.clusters(ofRun: summary.id) : RunClusters()
+        return self.entry(of: summary, in: clusters)
+    }
+
+    private func entry(of summary: RunSummary, in clusters: RunClusters) -> RunEntry {
+        RunEntry(
             run: summary.id,
             runbook: summary.runbook,
             title: summary.title,
@@ -106,7 +95,7 @@ extension ControlService {
             requestedBy: summary.requestedBy,
             createdAt: summary.createdAt,
             updatedAt: summary.updatedAt,
-            clusters: clusters.names(in: configuration),
+            clusters: clusters.names(in: self.configuration),
             records: summary.recordCount
         )
     }

@@ -90,6 +90,16 @@ extension ControlService {
                 "'\(runbook)' has the secret parameter '\(secret.name)', so only the daemon's user can start it, on its machine"
             )
         }
+        return try await self.launch(order, for: options, key: idempotencyKey, as: principal)
+    }
+
+    /// Starts a run that the daemon has planned for a request, or returns the one that an earlier use of the key started.
+    func launch(
+        _ order: ManualRunOrder,
+        for request: some Encodable,
+        key idempotencyKey: String?,
+        as principal: Principal
+    ) async throws(ControlFailure) -> RunEntry {
         guard (1...KeyedStarts.keyLimit).contains(idempotencyKey?.utf8.count ?? 1) else {
             throw ControlFailure(.invalid, "an idempotency key has 1 to \(KeyedStarts.keyLimit) bytes")
         }
@@ -102,7 +112,7 @@ extension ControlService {
                 let start = KeyedStart(
                     key: ContentDigest(ofCanonical: [.string(principal.name.text), .string(idempotencyKey)])
                         .description,
-                    request: ContentDigest(ofCanonical: [.string(runbook), try JSONEncoding.encode(options)])
+                    request: ContentDigest(ofCanonical: [.string(order.plan.runbook), try JSONEncoding.encode(request)])
                         .description,
                     run: fresh,
                     at: self.engine.clock.now
@@ -121,7 +131,7 @@ extension ControlService {
 
     /// Returns once the run is stored; it continues without the caller.
     func launch(_ order: ManualRunOrder, named id: RunID, as principal: Principal) async throws(ControlFailure) {
-        switch await self.start(order, named: id, as: principal).first(where: { _ in true }) {
+        switch await self.start(order, named: id, isOwn: true, as: principal).first(where: { _ in true }) {
         case .began: return
         case .refused(let failure) where failure.help == ControlFailure.anyway:
             throw ControlFailure(.conflict, failure.text, help: "force the start to begin another run anyway")

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import Monitoring
 import RunCore
 import RunPlan
 import RunReports
@@ -16,6 +17,8 @@ struct RunView: Sendable {
     private static let commandLimit = 1_000
     /// The number of characters at the end of each output stream that are shown.
     private static let outputLimit = 2_000
+    /// The same for an ad-hoc command, whose output is its purpose.
+    private static let adHocOutputLimit = 16_000
 
     private(set) var machine: RunMachine
     /// The number of journal records that have been applied.
@@ -63,8 +66,9 @@ struct RunView: Sendable {
             }
         case .triggerCleared(let what, _): self.causeEnded = what
         case .ended(let id, var report, _):
-            report.standardOutput = String(report.standardOutput.suffix(Self.outputLimit))
-            report.standardError = String(report.standardError.suffix(Self.outputLimit))
+            let limit = self.machine.binding.plan.isAdHoc ? Self.adHocOutputLimit : Self.outputLimit
+            report.standardOutput = String(report.standardOutput.suffix(limit))
+            report.standardError = String(report.standardError.suffix(limit))
             self.reports[id] = report
         default: break
         }
@@ -110,6 +114,7 @@ struct RunView: Sendable {
             problem: self.problem
         )
         detail.reason = self.reason
+        detail.isAdHoc = self.machine.binding.plan.isAdHoc ? true : nil
         detail.causeEnded = self.causeEnded
         detail.pause = self.machine.pause.map {
             PauseDetail(

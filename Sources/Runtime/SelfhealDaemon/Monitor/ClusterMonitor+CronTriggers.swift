@@ -86,6 +86,7 @@ extension ClusterMonitor {
             }
         }
         await self.persist(reading.decisions, &mark)
+        await self.persistObservedFirings()
         guard reading.timesArriving == 0, reading.timesHandled > Instant(milliseconds: 0),
             mark.isMissing || ContinuousClock.now - mark.last >= Checkpoint.pause
         else {

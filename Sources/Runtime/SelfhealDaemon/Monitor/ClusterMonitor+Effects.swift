@@ -49,6 +49,7 @@ extension ClusterMonitor {
             default: break
             }
         case .decided(let decision):
+            self.queueIfObserved(decision)
             let level: Logger.Level = decision.kind == .quiet || decision.kind == .holding ? .info : .warning
             self.log(
                 level,

@@ -27,6 +27,8 @@ final class MonitorHealth: Sendable {
         var conditions: [String: ConditionSnapshot] = [:]
         /// The latest decisions for each runbook.
         var decisions: [String: [Decision]] = [:]
+        /// The firings under `autonomy: observe` that the next checkpoint stores.
+        var observedFirings: [Decision] = []
         var isFrozen = false
         var hasProbedAllNodes = false
         /// Whether all nodes have been probed since startup.

@@ -68,6 +68,11 @@ package enum StateKeys {
         StateKey(rebuildableJSON: self.shortened("decisions/\(scope.stored(runbook))", prefix: "decisions"))
     }
 
+    /// The firings that started no run because of `autonomy: observe`, oldest first.
+    static func observedFirings(_ scope: MonitorScope) -> StateKey<[Decision]> {
+        StateKey(rebuildableJSON: scope.stored("observed_firings"))
+    }
+
     /// No host has this name, and the key is pruned with the run.
     static func clusters(ofRun run: String) -> StateKey<RunClusters> {
         StateKey(json: self.shortened(StoreSetting.prefix(ofRun: run) + "(clusters)", prefix: "clusters"))

@@ -18,6 +18,13 @@ package struct StoreInspection: Sendable {
     package var problems: [String] = []
 }
 
+extension SelfhealConfiguration {
+    /// The schema of the store while an engine of this version holds it.
+    package var storeSchemaVersion: Int {
+        self.storePostgres == nil ? SQLiteStore.schemaVersion : PostgresSchema.version
+    }
+}
+
 extension StoreAccess {
     /// Inspects the store without locking, creating or writing anything.
     package static func inspect(_ configuration: SelfhealConfiguration) async -> StoreInspection {

@@ -23,6 +23,11 @@ package struct StoreState {
         StoreStatus.engine(ofStoreIn: self.configuration.storeDirectory)
     }
 
+    /// Whether the store's directory belongs to another user, so that this process must ask its engine.
+    package var belongsToAnotherUser: Bool {
+        StoreStatus.belongsToAnotherUser(self.configuration.storeDirectory)
+    }
+
     /// Whether an engine owns the store, on this machine or on another.
     package func hasEngine() async -> Bool {
         guard self.engine == nil else {
@@ -42,15 +47,14 @@ package struct StoreState {
     ///
     /// Returns `nil` if there is no freeze or no store yet.
     package func freeze() async -> String? {
-        let list = await self.freezes().list
-        return list.isEmpty ? nil : list.map(\.status).joined(separator: "; ")
+        await self.read { try await $0.freezeStatus() } ?? nil
     }
 
     /// Describes each active freeze and how to lift it.
     package func freezeNotices() async -> [String] {
         do {
             return try await StoreAccess.using(self.configuration, for: .reading) { store in
-                try await FreezeStore(store: store).current().list.map { $0.notice(after: $0.status) }
+                try await store.freezeNotices()
             }
         } catch let error as StoreError where error.code != .noStore && self.configuration.storePostgres != nil {
             return ["freezes and recent changes were not checked: \(error.message)"]
@@ -70,6 +74,19 @@ package struct StoreState {
 
     package func read<Value: Sendable>(_ body: (any Store) async throws -> Value) async -> Value? {
         try? await StoreAccess.using(self.configuration, for: .reading, body)
+    }
+}
+
+extension Store {
+    /// Describes each active freeze and how to lift it.
+    package func freezeNotices() async throws -> [String] {
+        try await FreezeStore(store: self).current().list.map { $0.notice(after: $0.status) }
+    }
+
+    /// Describes the active freezes on one line, or returns `nil` if there are none.
+    package func freezeStatus() async throws -> String? {
+        let list = try await FreezeStore(store: self).current().list
+        return list.isEmpty ? nil : list.map(\.status).joined(separator: "; ")
     }
 }
 

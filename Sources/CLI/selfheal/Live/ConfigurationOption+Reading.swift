@@ -1,0 +1,120 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import ControlAPI
+import ControlService
+import Glibc
+import ProjectFiles
+import RunStorage
+import RunVocabulary
+import RunbookSource
+import RunbookYAML
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// Reads runs from the store, or through its engine if the store belongs to another user.
+extension ConfigurationOption {
+    func read(_ request: ReadRequest) async throws -> Document {
+        let configuration = try self.standaloneWithStore() ?? self.loadForOtherUsersEngine() ?? self.loadForStore()
+        let state = StoreState(configuration: configuration)
+        if case .runList(let query, _) = request, !state.belongsToAnotherUser {
+            _ = try configuration.selectingOrExit(query.cluster)
+        }
+        let store: any Store
+        do throws(StoreError) {
+            store = try await StoreAccess.open(configuration, for: .reading)
+        } catch {
+            guard state.belongsToAnotherUser else {
+                try JournalReader.exit(after: error, opening: configuration)
+            }
+            return try await Self.ask(request, of: configuration, because: error)
+        }
+        let history = RunHistory(store, configuration, for: nil, isDriven: await state.hasEngine())
+        do {
+            return try await history.read(request)
+        } catch {
+            try error.exit()
+        }
+    }
+
+    private static func ask(
+        _ request: ReadRequest,
+        of configuration: SelfhealConfiguration,
+        because refusal: StoreError
+    ) async throws -> Document {
+        do {
+            return try await OperatorClient(configuration: configuration, timeLimit: Document.timeLimit).read(request)
+        } catch  where error.kind == .noDaemon {
+            try ControlFailure(.unavailable, refusal.message, help: "other users can read it while its daemon runs")
+                .exit()
+        } catch {
+            try error.exit()
+        }
+    }
+
+    /// Returns the configuration if another user's engine holds its store, and otherwise `nil`.
+    ///
+    /// That engine uses its own configuration, so Vault and discovery are not asked, and unreadable secrets are not reported.
+    func loadForOtherUsersEngine() -> SelfhealConfiguration? {
+        // The caller loads the file again, which would fail for a pipe.
+        var status = stat()
+        guard stat(self.resolvedPath, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            return nil
+        }
+        var sources = self.layers.sources
+        sources.readExternal = ConfigurationSources.here.readExternal
+        let document = YAMLDocument.parse(
+            SourceFile(path: self.resolvedPath, text: TextFile.text(of: self.resolvedPath)),
+            features: .configuration
+        )
+        let loaded = SelfhealConfiguration.load(
+            document,
+            from: sources,
+            baseDirectory: TextFile.directory(of: self.resolvedPath),
+            leavingOutIncompleteChannels: true
+        )
+        guard let configuration = loaded.configuration ?? loaded.partial else {
+            return nil
+        }
+        let state = StoreState(configuration: configuration)
+        return state.belongsToAnotherUser && state.engine != nil ? configuration : nil
+    }
+}
+
+extension Document {
+    /// The longest wait for a daemon's report or diagnosis.
+    static let timeLimit = Duration.seconds(300)
+
+    /// Prints the document, and exits with status 3 if it is incomplete or with 1 if it has findings.
+    func print(isJSON: Bool) throws {
+        for note in self.notes {
+            Terminal.printMessage(note.printableLines)
+        }
+        if !self.text.isEmpty {
+            Terminal.output(isJSON ? self.text : self.text.printableLines)
+        }
+        if let problem = self.problem {
+            Terminal.printMessage(problem.printableLines)
+            throw ExitCode.weFailed
+        }
+        if self.hasFindings {
+            throw ExitCode.negativeResult
+        }
+    }
+}
+
+extension ControlFailure {
+    /// Prints the failure, and exits with its status.
+    func exit() throws -> Never {
+        Terminal.printMessage(self.text.printableLines)
+        if let help = self.help {
+            Terminal.printMessage("help: \(help.printableLines)")
+        }
+        switch self.kind {
+        case .invalid: throw ExitCode.askedWrongly
+        case .forbidden, .notFound, .conflict, .noDaemon: throw ExitCode.negativeResult
+        case .unavailable: throw ExitCode.weFailed
+        }
+    }
+}

@@ -1,0 +1,52 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+import RunStorage
+import SelfhealEngine
+import Synchronization
+
+/// Answers the commands that read runs, for callers who cannot open the store.
+extension ControlService {
+    /// The number of requests at once that read many journals, simulate a run or check nodes.
+    private static let slowReadLimit = 4
+
+    /// Lets callers have nodes diagnosed by this process.
+    package func attachDiagnoser(_ diagnoser: @escaping LiveDiagnoser) {
+        self.hooks.withLock { $0.diagnoser = diagnoser }
+    }
+
+    package func read(_ request: ReadRequest, as principal: Principal) async throws(ControlFailure) -> Document {
+        // Root and the engine's user can read the store's files anyway.
+        let history = self.history(for: principal.isPrivileged ? nil : principal)
+        let diagnoser = self.hooks.withLock { $0.diagnoser }
+        return try await self.reading(isSlow: request.isSlow) { try await history.read(request, diagnoser: diagnoser) }
+    }
+
+    func history(for reader: Principal?) -> RunHistory {
+        RunHistory(self.store, self.configuration, for: reader, isDriven: true)
+    }
+
+    /// Runs `body`, unless it is slow and too many other slow requests are in progress.
+    func reading<Value>(isSlow: Bool, _ body: () async throws -> Value) async throws(ControlFailure) -> Value {
+        let weight = isSlow ? 1 : 0
+        defer { self.slowReads.subtract(weight, ordering: .relaxed) }
+        guard self.slowReads.add(weight, ordering: .relaxed).newValue <= Self.slowReadLimit || !isSlow else {
+            throw ControlFailure(
+                .conflict,
+                "the daemon is already working on \(Self.slowReadLimit) reports, searches or diagnoses; try again"
+            )
+        }
+        return try await ControlFailure.describing(body)
+    }
+}
+
+extension ReadRequest {
+    fileprivate var isSlow: Bool {
+        switch self {
+        case .runList(let query, _): query.node != nil
+        case .runTest, .periodReport, .diagnosis: true
+        case .timeline, .runReport, .storeCounts: false
+        }
+    }
+}

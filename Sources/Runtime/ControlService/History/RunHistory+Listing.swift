@@ -1,0 +1,84 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunCore
+import RunPlan
+import RunPorts
+import RunReports
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// Writes the output of `runs` and `show`, and counts runs for `doctor`.
+extension RunHistory {
+    /// The terminal widths for which a timeline is laid out.
+    private static let widths = 0...10_000
+
+    func list(_ query: RunQuery, isJSON: Bool) async throws -> Document {
+        let limit = min(max(query.limit ?? 1, 1), JournalLimits.runsPerListing)
+        let matches = try await self.search(query, limit: limit)
+        let (runs, notes) = (matches.runs, matches.note.map { [RunPage.advice(after: $0)] } ?? [])
+        guard !isJSON else {
+            let objects = runs.map {
+                JSON.object(($0.summary.json.members ?? []) + $0.clusters.json(in: self.configuration))
+            }
+            return Document(JSON.array(objects).prettyText, notes: notes)
+        }
+        guard !runs.isEmpty else {
+            return Document("", notes: [query.emptyResultText] + notes)
+        }
+        let showsClusters = self.configuration.hasSeveralClusters || runs.contains { $0.clusters != RunClusters() }
+        let titles = ["RUN", "RUNBOOK", "STATE", "REQUESTED BY", "STARTED", "TOOK"]
+        var table = TextTable(titles + (showsClusters ? ["CLUSTER"] : []))
+        for (run, clusters) in runs {
+            let started = CalendarText.utc(Instant(milliseconds: run.createdAt))
+            let (status, took) = (run.status(isDriven: self.isDriven), run.took(isDriven: self.isDriven))
+            let names = showsClusters ? [clusters.names(in: self.configuration).joined(separator: ", ")] : []
+            table.add([run.id, run.runbook, status, run.requestedBy, started, took] + names)
+        }
+        // A damaged freeze must not hide the runs.
+        return Document(table.text, notes: ((try? await self.store.freezeNotices()) ?? []) + notes)
+    }
+
+    func timeline(
+        of summary: RunSummary,
+        isBrief: Bool,
+        isAbsolute: Bool,
+        _ width: Int,
+        isJSON: Bool
+    ) async throws -> Document {
+        let binding = try await self.store.binding(of: RunID(summary.id))
+        let story = RunReport(binding: binding, events: try await self.store.events(of: binding.run))
+        let trigger = try await self.store.trigger(ofRun: summary.id)
+        let problem = story.problem.map { "the journal does not match the plan: \($0)" }
+        guard !isJSON else {
+            var members = (summary.json.members ?? []) + RunClusters(of: binding).json(in: self.configuration)
+            members += trigger.map { [JSONMember("cause", .string($0))] } ?? []
+            members += [JSONMember("plan_digest", .string(summary.planDigest)), JSONMember("records", story.records)]
+            return Document(JSON.object(members).prettyText, problem: problem)
+        }
+        let style = RunReport.Manner(
+            isBrief: isBrief,
+            isAbsolute: isAbsolute,
+            isDriven: self.isDriven,
+            width: min(max(width, Self.widths.lowerBound), Self.widths.upperBound)
+        )
+        let requestedAt = Instant(milliseconds: summary.createdAt)
+        let text = story.text(requestedAt: requestedAt, planDigest: summary.planDigest, trigger: trigger, style)
+        return Document(text.printableLines, problem: problem)
+    }
+
+    func counts() async throws -> Document {
+        try self.reader?.require(.read, on: Permission.everything)
+        let counts = StoreCounts(
+            schema: self.configuration.storeSchemaVersion,
+            runs: try await self.store.runs(.latest(JournalLimits.runsPerListing)).count,
+            unfinished: try await self.store.runs(.unfinished).count,
+            inDoubt: try await self.store.runs(.inState(RunState.endedInDoubt.rawValue)).count,
+            freeze: try await self.store.freezeStatus()
+        )
+        return Document(try JSONEncoding.encode(counts).text)
+    }
+}

@@ -1,0 +1,126 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import IncidentReports
+import Monitoring
+import RootCauses
+import RunCore
+import RunPlan
+import RunReports
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import SystemIO
+
+/// Writes the output of `report`.
+extension RunHistory {
+    /// The number of journals that are read to find the nodes that keep failing.
+    private static let failureJournalLimit = 2_000
+
+    func report(on summary: RunSummary, isJSON: Bool) async throws -> Document {
+        let report = IncidentReport(
+            binding: try await self.store.binding(of: RunID(summary.id)),
+            events: try await self.store.events(of: RunID(summary.id)),
+            requestedAt: Instant(milliseconds: summary.createdAt),
+            trigger: try await self.store.trigger(ofRun: summary.id),
+            diagnosis: try await self.store.diagnosis(ofRun: summary.id)
+        )
+        return Document(
+            isJSON ? report.json.prettyText : report.markdown,
+            problem: report.problem.map {
+                "the report is incomplete, because the journal does not match the plan: \($0)"
+            }
+        )
+    }
+
+    func test(of summary: RunSummary, isJSON: Bool) async throws -> Document {
+        let binding = try await self.store.binding(of: RunID(summary.id))
+        // The test lists the run's inventory.
+        let clusters = self.configuration.clusterNames(of: binding)
+        try self.reader?.require(.read, on: ControlService.nodesResource, inEach: clusters)
+        guard !binding.plan.isAdHoc else {
+            throw ControlFailure(.conflict, "run \(binding.run) cannot become a test: an ad-hoc command has no runbook")
+        }
+        let events = try await self.store.events(of: binding.run)
+        let test: RecordedTest
+        do {
+            test = try RecordedTest.make(binding: binding, events: events, plan: binding.plan.withoutEntryGate)
+        } catch {
+            throw ControlFailure(
+                .conflict,
+                "run \(binding.run) cannot become a test: \(error.reason.printable)",
+                help: "'selfheal replay \(binding.run) --with FILE' tries a changed runbook on this run"
+            )
+        }
+        let json: JSON = [
+            "run": .string(binding.run.text), "runbook": .string(test.runbook), "test": .string(test.text),
+        ]
+        return Document(
+            isJSON ? json.prettyText : test.text,
+            notes: ["the case passes; save it as NAME.test.yaml in the directory of \(test.runbook.printable)"]
+        )
+    }
+
+    func report(onPeriodOf text: String, isJSON: Bool) async throws -> Document {
+        guard let length = Milliseconds(text: text), length > .zero else {
+            throw ControlFailure(.invalid, "'since' must be a duration above zero, such as 30d or 12h")
+        }
+        let now = SystemWallClock().now
+        let since = Instant(milliseconds: max(0, now.milliseconds - length.count))
+        var query = RunQuery()
+        query.since = CalendarText.utc(since)
+        let matches = try await self.search(query, limit: JournalLimits.runsPerListing)
+        let runs = matches.runs.map(\.summary).filter { $0.createdAt >= since.milliseconds }
+        var report = PeriodReport(since: since, until: now)
+        var unreadable: [String] = []
+        for (index, run) in runs.enumerated() {
+            let (id, start) = (RunID(run.id), Instant(milliseconds: run.createdAt))
+            report.add(
+                runbook: run.runbook,
+                outcome: run.outcome.flatMap { RunOutcome(rawValue: $0) },
+                took: Instant(milliseconds: run.updatedAt).elapsed(since: start)
+            )
+            guard index < Self.failureJournalLimit else { continue }
+            guard let events = try? await self.store.events(of: id) else {
+                unreadable.append(run.id)
+                continue
+            }
+            let diagnosis = try await self.store.diagnosis(ofRun: run.id)
+            report.addFailures(in: id, at: start, events: events, diagnosis: diagnosis)
+        }
+        if matches.next != nil {
+            report.notes.append("Only the newest \(runs.count) runs are counted.")
+        }
+        if runs.count > Self.failureJournalLimit {
+            report.notes.append("Failing nodes are counted in the newest \(Self.failureJournalLimit) runs only.")
+        }
+        if let first = unreadable.first {
+            report.notes.append(
+                "Failing nodes are not counted in \(unreadable.count.counted("unreadable journal")), such as \(first)."
+            )
+        }
+        try await self.addObservedFirings(since: since, to: &report)
+        return Document(isJSON ? report.json.prettyText : report.markdown)
+    }
+
+    private func addObservedFirings(since: Instant, to report: inout PeriodReport) async throws {
+        for scope in self.configuration.monitorScopes {
+            let label = self.configuration.label(of: scope)
+            let clusters: Permission.Scope =
+                scope == .spanning ? .allClusters : .cluster(self.configuration.seen(by: scope).inventory.clusterName)
+            let stored = try await self.store.observedFirings(in: scope)
+            for firing in stored
+            where firing.at >= since && self.reader?.may(.read, on: firing.runbook, in: clusters) ?? true {
+                report.observed.add(runbook: firing.runbook, cluster: label, at: firing.at, trigger: firing.reason)
+            }
+            if stored.count >= Engine.observedFiringLimit, let oldest = stored.first, oldest.at > since {
+                report.notes.append(
+                    "Firings before \(CalendarText.utc(oldest.at)) are missing, because a cluster keeps only its "
+                        + "newest \(stored.count)."
+                )
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import Monitoring
+import RunCore
+import RunPlan
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import SystemIO
+
+/// Finds the runs that match a query.
+extension RunHistory {
+    struct Matches {
+        var runs: [(summary: RunSummary, clusters: RunClusters)] = []
+        /// The last run that was examined, if there are older ones.
+        var next: String?
+        /// The limit at which the search ended early, or `nil`.
+        var limit: String?
+        var unreadable: [String] = []
+
+        var note: String? {
+            let damage = self.unreadable.first.map {
+                "the node filter skipped \(self.unreadable.count.counted("unreadable journal")), such as \($0)"
+            }
+            let notes = [self.limit, damage].compactMap { $0 }
+            return notes.isEmpty ? nil : notes.joined(separator: "; ")
+        }
+    }
+
+    /// The number of runs whose journals one search reads for a node filter.
+    private static let journalLimit = 1_000
+    /// The number of runs that are read from the store at once, after the first read.
+    private static let chunk = 500
+
+    /// Returns the newest matching runs that the caller may read.
+    ///
+    /// The store selects by time, runbook and state. Of its results, at most ``JournalLimits/runsPerListing`` are examined.
+    func search(_ query: RunQuery, limit: Int) async throws -> Matches {
+        try self.reader?.require(.read, on: query.runbook, in: .anyCluster)
+        let period = try query.period(at: SystemWallClock().now)
+        let home = try query.cluster.map { try self.configuration.cluster(named: $0).inventory.home }
+        let readable = self.reader?.permissions.filter { $0.allows(.read, on: nil) }.map(\.resource)
+        let runbooks =
+            query.runbook.map { [$0] } ?? (readable?.contains(Permission.everything) == true ? nil : readable)
+        let text = query.search?.lowercased() ?? ""
+        var matches = Matches()
+        var (before, size) = (query.before, min(limit, Self.chunk) + 1)
+        var (examined, journals) = (0, 0)
+        while true {
+            let page = try await self.store.runs(
+                .page(before: before, runbooks: runbooks, state: query.state, created: period, limit: size)
+            )
+            for summary in page {
+                guard matches.runs.count < limit, examined < JournalLimits.runsPerListing, journals < Self.journalLimit
+                else {
+                    let count = journals < Self.journalLimit ? examined : journals
+                    matches.limit = matches.runs.count < limit ? "the search ended after \(count) runs" : nil
+                    matches.next = before
+                    return matches
+                }
+                (before, examined) = (summary.id, examined + 1)
+                guard
+                    text.isEmpty
+                        || [summary.runbook, summary.title].contains(where: { $0.lowercased().contains(text) })
+                else {
+                    continue
+                }
+                let clusters = try await self.store.clusters(ofRun: summary.id)
+                let names = clusters.names(in: self.configuration)
+                guard home.map(clusters.homes.contains) ?? true,
+                    self.reader?.may(.read, on: summary.runbook, inEach: names) ?? true
+                else {
+                    continue
+                }
+                if let node = query.node {
+                    journals += 1
+                    let isAbout = try await self.isAbout(NodeName(node), RunID(summary.id))
+                    matches.unreadable += isAbout == nil ? [summary.id] : []
+                    guard isAbout == true else { continue }
+                }
+                matches.runs.append((summary, clusters))
+            }
+            guard page.count == size else {
+                return matches
+            }
+            size = Self.chunk
+        }
+    }
+
+    /// Returns whether a parameter names the node or a command was meant for it, or `nil` if the run cannot be read.
+    private func isAbout(_ node: NodeName, _ run: RunID) async throws -> Bool? {
+        do {
+            let binding = try await self.store.binding(of: run)
+            guard binding.inventory[node] != nil else {
+                return false
+            }
+            guard !binding.parameters.values.contains(.string(node.text)) else {
+                return true
+            }
+            var machine = RunMachine(binding: binding)
+            for event in try await self.store.events(of: run) {
+                for case .act(let action) in try machine.handle(event)
+                where action.target == node || action.changedTarget(in: binding.inventory) == node {
+                    return true
+                }
+            }
+            return false
+        } catch  where error.indicatesCorruption {
+            return nil
+        }
+    }
+}
