@@ -134,6 +134,7 @@ bench-prover: packages-test
 campaign: packages-build
 	$(SWIFT) build --configuration release --product DaemonCampaign --static-swift-stdlib --scratch-path .build-release
 	seq 0 2500 47500 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 2500
+	seq 0 2500 7500 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 2500 --operated
 
 torture: packages-test
 	scripts/build --build-tests

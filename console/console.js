@@ -134,7 +134,7 @@
     const source = new EventSource(`${root}api/v1/events`);
     stream = source;
     // Missed events are not repeated, so each connection starts with a fetch.
-    for (const kind of ["open", "nodes", "freezes"]) {
+    for (const kind of ["open", "nodes", "freezes", "holds"]) {
       source.addEventListener(kind, refresh);
     }
     source.addEventListener("run", (event) => {

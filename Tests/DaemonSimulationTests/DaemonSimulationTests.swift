@@ -9,10 +9,11 @@ import Testing
     private static func violations(
         _ seeds: Range<UInt64>,
         _ site: Site,
-        _ fault: History.Fault? = nil
+        _ fault: History.Fault? = nil,
+        isOperated: Bool = false
     ) -> some Sequence<String> {
         seeds.lazy.compactMap { seed in
-            var history = History(seed: seed, of: site, fault: fault)
+            var history = History(seed: seed, of: site, isOperated: isOperated, fault: fault)
             history.run()
             return history.violation.map { "seed \(seed): \($0)" }
         }
@@ -21,6 +22,18 @@ import Testing
     @Test(arguments: 0..<10 as Range<UInt64>)
     func `problems are reported, and their pages last as long as they do`(part: UInt64) throws {
         #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site())) == [])
+    }
+
+    @Test(arguments: 0..<4 as Range<UInt64>)
+    func `holds, pauses, cancellations and retries keep all four invariants`(part: UInt64) throws {
+        #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site(), isOperated: true)) == [])
+    }
+
+    @Test(arguments: [
+        (History.Fault.holdsNothingForRuns, "has stopped"), (.hidesLeftovers, "stopped, and does not say so"),
+    ])
+    func `a planted fault in holds or leftovers is found`(fault: History.Fault, words: String) throws {
+        #expect(Self.violations(0..<300, try Site(), fault, isOperated: true).contains { $0.contains(words) })
     }
 
     /// Crashes between a decision and its write, reloads during an outage, and alerts that queue behind others.

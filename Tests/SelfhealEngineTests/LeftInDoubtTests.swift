@@ -133,6 +133,7 @@ private final class SettlementRecorder: AttachedDaemon, AttachedMonitor {
     func close(problem id: String, by person: PersonName, because reason: String) async -> String? { nil }
     func connectivityProblem() async -> String? { nil }
     func freezeChanged(to freeze: Freeze?, by person: PersonName) {}
+    func holdsChanged(to holds: [Hold]) {}
     func settled(_ run: RunID) { self.runs.withLock { $0.append(run) } }
     func watches(_ plan: Plan) -> Bool { false }
     func submit(_ run: ManualRun) -> Bool { false }

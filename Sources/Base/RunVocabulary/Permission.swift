@@ -14,6 +14,8 @@ package struct Permission: Hashable, Sendable {
         case settle = "settle"
         /// Covers unfreezing too.
         case freeze = "freeze"
+        /// Covers starting and ending maintenance, of `nodes` or of a runbook.
+        case maintain = "maintain"
         case audit = "audit"
     }
 

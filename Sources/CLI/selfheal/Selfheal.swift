@@ -29,6 +29,7 @@ struct Selfheal: AsyncParsableCommand {
                 name: "Daemon",
                 subcommands: [
                     Serve.self, StatusCommand.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self, Notify.self,
+                    MaintenanceCommand.self,
                     ClusterCommand.self, KubernetesOperator.self, DebugCommand.self, SupportBundleCommand.self,
                 ]
             ),

@@ -26,6 +26,8 @@ package struct AuditEvent: Sendable {
         case freezeSet = "freeze.set"
         case freezeLifted = "freeze.lifted"
         case problemClosed = "problem.closed"
+        case maintenanceStarted = "maintenance.started"
+        case maintenanceEnded = "maintenance.ended"
         case credentialIssued = "credential.issued"
         case credentialRemoved = "credential.removed"
         case configurationLoaded = "configuration.loaded"

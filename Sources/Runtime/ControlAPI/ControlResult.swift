@@ -27,6 +27,9 @@ package enum ControlResult: Hashable, Sendable {
     case retry(RetryPreview, order: ManualRunOrder?)
     case explanation(String)
     case status(StatusReport)
+    case holds([HoldEntry])
+    /// Describes the maintenance that has started or ended.
+    case maintenance(String)
     case closed(problem: String, summary: String)
     /// A new token or sign-in link, which is shown only this once.
     case credential(Secret<String>, note: String)
@@ -72,7 +75,9 @@ package enum ControlResult: Hashable, Sendable {
             "run \(run) is being cancelled and rolled back"
                 + Self.list(steps, under: "These completed steps are undone, in this order:")
         case .retry(let preview, _): preview.lines.joined(separator: "\n")
-        case .explanation(let text): text
+        case .explanation(let text), .maintenance(let text): text
+        case .holds(let holds):
+            holds.isEmpty ? "no node is held, and no runbook is silenced" : holds.map(\.text).joined(separator: "\n")
         case .status(let report): (report.problems.count + report.omittedProblems).counted("open problem")
         case .closed(let problem, let summary): "problem \(problem) is closed: \(summary)"
         case .credential(_, let note): note

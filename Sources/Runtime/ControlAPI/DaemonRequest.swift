@@ -17,6 +17,7 @@ package enum DaemonRequest: Hashable, Sendable, Codable {
     case status(cluster: String? = nil)
     /// Closes a problem whose end the daemon cannot observe.
     case closeProblem(String, because: String)
+    case maintenance(MaintenanceRequest)
     case debug(DebugRequest)
 }
 

@@ -54,6 +54,8 @@ package final class Engine: Sendable {
     let outbox: OutboxDispatcher
     let locks: LockManager
     let freezes: FreezeStore
+    package let holds: HoldStore
+    package let silences: SilenceKeeper
     /// The runs whose diagnosis is running.
     let diagnosing = Mutex<Set<RunID>>([])
     /// Orders the start of a run's driver and the direct writes to its journal.
@@ -105,6 +107,8 @@ package final class Engine: Sendable {
         }
         self.locks = LockManager(store: self.store) { SystemWallClock().now }
         self.freezes = FreezeStore(store: self.store, audit: self.auditTrail)
+        self.holds = HoldStore(store: self.store, audit: self.auditTrail)
+        self.silences = SilenceKeeper(self.holds, of: self.store)
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         let hidden = configuration.variables.union(self.traceExport.secretVariables)
@@ -114,6 +118,7 @@ package final class Engine: Sendable {
         let channels = try configuration.outboxChannels(over: self.transfer).checking(lease)
         let measured = self.debugControls.measuring(channels)
         self.outbox = OutboxDispatcher(store: self.store, clock: SystemWallClock(), channels: measured)
+        self.followHolds()
     }
 
     package var configuration: SelfhealConfiguration {
@@ -142,6 +147,7 @@ package final class Engine: Sendable {
         self.outbox.channels = self.debugControls.measuring(channels)
         let hidden = configuration.variables.union(self.traceExport.secretVariables)
         self.supervisor.environment = LocalEnvironment(without: hidden)
+        self.keepSilences()
     }
 
     /// Removes the access that a configuration which is not loaded no longer grants, and returns whether there was any.
@@ -158,6 +164,8 @@ package final class Engine: Sendable {
     /// Another engine can resume the unfinished runs.
     package func close() async {
         self.attachedDaemon.withLock { $0 = nil }
+        self.holds.observe(nil)
+        await self.silences.stop()
         await self.outbox.stop()?.value
         await self.client.shutDown()
         await self.prober.shutdown()
@@ -304,7 +312,8 @@ package final class Engine: Sendable {
         } catch  where error.indicatesCorruption {
             let now = self.clock.now.milliseconds
             let state = RunState.stopped.rawValue
-            // The journal error is thrown even if this write fails.
+            // The journal error is thrown even if these writes fail.
+            try? await self.holds.lapse(run)
             try? await self.store.append(
                 [],
                 runUpdate: RunUpdate(run: run.text, state: state, outcome: nil, updatedAt: now),
@@ -334,6 +343,10 @@ package final class Engine: Sendable {
         if refusal == nil {
             refusal = try await self.takeLocks(for: binding, isNew: isNew, waits: waitsForLock)
         }
+        if isNew, !despiteDoubt, refusal == nil {
+            refusal = try await self.holdAgainstStart(of: binding, hasLocks: true)
+                .map { binding.requestedBy == Self.daemonName ? $0 : "\($0); use --force to start it anyway" }
+        }
         return try await self.execute(
             binding,
             secrets: secrets,
@@ -360,7 +373,12 @@ package final class Engine: Sendable {
         let objection: @Sendable (Action) -> String? = { act in
             self.lease?.enforce()
             let homes = clusters.homes(changedBy: act, in: binding.inventory)
-            return act.effectClass.isMutating ? self.freezes.known.blocking(homes)?.refusal : nil
+            guard act.effectClass.isMutating else {
+                return nil
+            }
+            let nodes = act.target.map { [$0] } ?? []
+            return self.freezes.known.blocking(homes)?.refusal
+                ?? binding.holdRules.refusalToChange(nodes, under: self.holds.known, at: self.clock.now)
         }
         let commands = ReceiptCommandRunner(
             client: self.client,
@@ -392,9 +410,9 @@ package final class Engine: Sendable {
         )
         let notices = self.notices(of: binding, source: observer as? any RunNoticeSource)
         #if DEBUG
-        let log = CrashingLog.around(log.notifying(notices))
+        let log = CrashingLog.around(log.notifying(notices).holding(in: self.holds, for: binding))
         #else
-        let log = log.notifying(notices)
+        let log = log.notifying(notices).holding(in: self.holds, for: binding)
         #endif
         let runners = Self.runners(
             GuardedCommands(base: withPods, guardRails: guardRails),
@@ -402,6 +420,9 @@ package final class Engine: Sendable {
             after: isFresh ? nil : try await LostHistory(of: run, in: self.store, receipts: commands)
         )
         self.outbox.start()
+        if !isFresh {
+            self.keepSilences()
+        }
         let dependencies = RunDriver.Dependencies(
             log: log,
             commands: runners.commands,
@@ -452,7 +473,8 @@ package final class Engine: Sendable {
     /// Returns a handle to a run, whether this engine drives it or it is only in the store.
     package func reach(_ run: RunID) -> any ReachableRun {
         guard let (handle, scope) = self.state.withLock({ $0.handles[run] }) else {
-            let stored = StoredRun(id: run, store: self.store, audit: self.auditTrail) { self.notices(of: $0) }
+            var stored = StoredRun(id: run, store: self.store, audit: self.auditTrail) { self.notices(of: $0) }
+            stored.holds = self.holds
             return WaitingRun(stored: stored, engine: self)
         }
         return DrivenRun(handle: handle, locks: self.locks, monitor: self.monitor(scope))

@@ -41,7 +41,7 @@ extension Console {
             channel.warning.map { ["name": channel.name.printable, "warning": $0.printable] }
         }
         let status = try await self.control.status(of: nil, as: principal)
-        let problems = status.problems.prefix(Self.listLimit).map(Self.fields)
+        let problems = status.problems.prefix(Self.listLimit).map { Self.fields(of: $0) }
         let count =
             urgent.count
             + status.problems.count { problem in
@@ -52,6 +52,7 @@ extension Console {
             "isOverview": true, "urgent": urgent.map { Fields($0) }, "active": Self.table(active),
             "recent": Self.table(recent), "channels": channels,
             "groups": Self.groups(of: nodes), "freezes": freezes, "why": await self.explanation(for: principal),
+            "holds": status.holds.map { Self.fields(of: $0) }, "mayMaintain": principal.may(.maintain, on: nil),
             "mayFreeze": principal.may(.freeze, on: nil),
             "mayFreezeAll": principal.may(.freeze, on: Permission.everything),
             "freezable": clusters.filter { principal.may(.freeze, on: $0) },

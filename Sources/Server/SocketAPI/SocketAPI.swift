@@ -29,7 +29,7 @@ package struct SocketAPI: Sendable {
                 return await self.read((try JSONDecoding.decode(from: body) as ReadMessage).read)
             case "logLines", "isFollowing":
                 return self.log(try JSONDecoding.decode(from: body))
-            case "freeze", "unfreeze", "unfreezeCluster", "why", "status", "closeProblem", "debug":
+            case "freeze", "unfreeze", "unfreezeCluster", "why", "status", "closeProblem", "maintenance", "debug":
                 let request: DaemonRequest = try JSONDecoding.decode(from: body)
                 return Self.reply(try await OperatorAnswer { try await self.api.perform(request, as: self.principal) })
             case "createToken", "listTokens", "revokeToken", "loginLink":

@@ -38,6 +38,7 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
     /// The result of a ``ReadRequest``, or its failure.
     package var document: Document?
     package var failure: ControlFailure?
+    package var holds: [HoldEntry]?
 
     /// Performs a request, and turns a ``ControlFailure`` into a refusal; other errors are thrown.
     package init(_ request: () async throws -> ControlResult) async throws {
@@ -50,6 +51,7 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
             case .tokens(let tokens): self.tokens = tokens
             case .status(let report): self.status = report
             case .retry(let preview, let order): (self.retry, self.order) = (preview, order)
+            case .holds(let holds): self.holds = holds
             default: break
             }
         } catch let failure as ControlFailure {

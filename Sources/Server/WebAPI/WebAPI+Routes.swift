@@ -40,7 +40,7 @@ extension WebAPI {
             path: "/events",
             rule: .permission(.read),
             name: "followEvents",
-            summary: "Server-sent events about runs, nodes and freezes.",
+            summary: "Server-sent events about runs, nodes, freezes and holds.",
             contentType: EventStream.contentType
         ) { EventStream.answer(try await control.changes(as: $0.principal)) }
         return [
@@ -54,7 +54,7 @@ extension WebAPI {
             .get(
                 "/status",
                 "getStatus",
-                "The open problems, unfinished runs, nodes, freezes and instances.",
+                "The open problems, unfinished runs, nodes, freezes, holds and instances.",
                 rule: .permission(.read),
                 parameters: [Self.cluster]
             ) { call in

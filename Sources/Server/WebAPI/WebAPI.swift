@@ -27,7 +27,7 @@ package struct WebAPI: Sendable {
             HTTPAnswer(200, json: OpenAPIDocument.json(of: self.table))
         }
         return [document] + self.clusterRoutes + self.runbookRoutes + self.runRoutes + self.steeringRoutes
-            + self.reportRoutes
+            + self.reportRoutes + self.maintenanceRoutes
             + [self.execRoute, self.auditRoute]
     }
 

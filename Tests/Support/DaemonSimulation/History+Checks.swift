@@ -61,6 +61,7 @@ extension History {
         case .message where message.severity == .info: break
         case .message, .approvalRequest:
             let page = self.page(of: message)
+            self.checkSilence(of: message)
             if row.origin == .escalation, self.isObsolete(page) {
                 self.violation = "a page is repeated after its problem has ended: \(message.text)"
             }
@@ -100,7 +101,9 @@ extension History {
         }
         // The page of a manual run is about the run. That of a condition over several nodes may follow any of them.
         let lasting = page.subjects.filter {
-            self.truth.troubledSince($0).map { $0 + .seconds(25) <= page.at } ?? false
+            // A hold ends the problem of a trigger; that of the node remains.
+            let isHeld = self.truth.maintenance[NodeName($0)].map { $0.upperBound >= page.at } ?? false
+            return !isHeld && self.truth.troubledSince($0).map { $0 + .seconds(25) <= page.at } ?? false
         }
         let isShared = run?.runbook == "report" || page.subjects.count > 1 && run == nil
         guard run?.isManual != true, let subject = lasting.first, !isShared || lasting.count == page.subjects.count
@@ -138,6 +141,7 @@ extension History {
                 continue
             }
             since = max(since, runs.compactMap(\.ended).max() ?? since)
+            since = max(since, self.truth.maintenance[NodeName(subject)]?.upperBound ?? since)
             if let limited = self.pager.rateLimitedAt[subject] {
                 since = max(since, limited + MonitorSettings.notificationWindow)
             }

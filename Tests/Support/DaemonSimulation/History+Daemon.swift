@@ -47,6 +47,8 @@ extension History {
             problems: self.fault == .forgetsProblemsAtRestart ? nil : stored
         )
         monitor.inherit(self.storedConditions, at: self.now)
+        self.restoreHolds()
+        monitor.inherit(holds: self.holds.holds(at: self.now))
         self.processCount += 1
         self.daemon = SimulatedProcess(monitor, at: self.now)
         self.outbox.restart()
@@ -150,6 +152,9 @@ extension History {
             case .note(.withdrawn(let run, let reason)) where self.fault != .keepsObsoleteRequests:
                 self.schedule(work: .run(run) { .cancelRequested(by: "selfheal", because: reason, at: $0) })
             case .note(.notificationSuppressed(let notice)): self.pager.rateLimit(notice.message, at: self.now)
+            case .note(.backInService(let nodes)):
+                self.holds.forgetLapsedHolds(on: Set(nodes), at: self.now)
+                self.announceHolds()
             case .decided(let decision): self.note("\(decision.runbook): \(decision.kind): \(decision.reason)")
             case .note, .decline, .accept: break
             }

@@ -7,13 +7,16 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// A run, whose machine stands for its journal.
+/// A run with its journal.
 final class SimulatedRun {
     var machine: RunMachine
+    var journal: [RunEvent] = []
     var messages: RunMessages
     var failures: FailureWatch
     var remarks = RunRemarks()
     var changedNodes: Set<NodeName> = []
+    /// The nodes that it has really stopped and not started again.
+    var stoppedNodes: Set<NodeName> = []
     /// The results of its commands, as their receipts have them.
     var receipts: [EffectID: CommandReport] = [:]
     var alarm: Instant?
@@ -35,11 +38,13 @@ final class SimulatedRun {
 
     var id: RunID { self.machine.binding.run }
     var runbook: String { self.machine.binding.plan.runbook }
-    var isManual: Bool { self.runbook == "maintain" }
+    var isManual: Bool { self.machine.binding.requestedBy != "selfheal" }
 
     /// Whether it has ended in a way that only an operator can clear.
     var hasLeftWork: Bool {
-        self.machine.outcome.map { $0 == .succeeded ? self.runbook == "promote" : self.remarks.hasActed } ?? false
+        self.machine.outcome.map {
+            $0 == .succeeded ? self.runbook == "promote" : self.remarks.hasActed || self.runbook == "upgrade"
+        } ?? false
     }
 
     /// The run as the next daemon reads it from the store.
@@ -65,7 +70,7 @@ final class SimulatedRun {
 
 /// Drives runs against the simulated nodes, and lets an operator vote.
 extension History {
-    private func binding(of plan: Plan, _ parameters: [String: Fact], by person: PersonName) -> RunBinding {
+    func binding(of plan: Plan, _ parameters: [String: Fact], by person: PersonName) -> RunBinding {
         RunBinding(
             run: RunID("run-\(self.now.milliseconds)-\(self.runs.count)"),
             plan: plan,
@@ -96,14 +101,17 @@ extension History {
     }
 
     mutating func requestMaintenance() {
-        let binding = self.binding(of: self.site.maintain, ["node": .string("cache1")], by: "lin")
+        self.submit(self.binding(of: self.site.maintain, ["node": .string("cache1")], by: "lin"), isAnyway: false)
+    }
+
+    mutating func submit(_ binding: RunBinding, isAnyway: Bool) {
         self.daemon?.manualRuns[binding.run] = binding
         self.tell(
             .asked(
                 binding.run,
-                runbook: "maintain",
-                by: "lin",
-                isAnyway: false,
+                runbook: binding.plan.runbook,
+                by: binding.requestedBy,
+                isAnyway: isAnyway,
                 parameters: binding.parameters,
                 at: self.now
             )
@@ -130,8 +138,13 @@ extension History {
     }
 
     mutating func advance(_ id: RunID, _ event: RunEvent) {
-        guard let run = self.run(id), run.ended == nil, let effects = try? run.machine.handle(event) else {
+        guard let run = self.run(id), run.ended == nil, var effects = try? run.machine.handle(event) else {
             return
+        }
+        run.journal.append(event)
+        self.followHolds(event, causing: effects, of: run)
+        if self.fault == .hidesLeftovers {
+            effects.removeAll { if case .note(.leftBehind) = $0 { true } else { false } }
         }
         var changes = OutboxChanges()
         run.messages.add(
@@ -143,6 +156,9 @@ extension History {
         for effect in effects {
             run.remarks.add(effect)
             self.perform(effect, of: run)
+        }
+        if let outcome = run.machine.outcome {
+            self.checkEnding(of: run, as: outcome, changes)
         }
         if !changes.isEmpty {
             self.outbox.apply(changes)
@@ -158,6 +174,18 @@ extension History {
         switch effect {
         case .act(let action):
             _ = try? run.machine.handle(.began(action.effect, at: self.now))
+            run.journal.append(.began(action.effect, at: self.now))
+            let nodes = action.target.map { [$0] } ?? []
+            if let refusal = HoldRules(run.machine.binding, isTriggered: !run.isManual)
+                .refusalToChange(nodes, under: self.holds.holds(at: self.now), at: self.now)
+            {
+                let report = CommandReport(.notSent(reason: refusal))
+                run.receipts[action.effect] = report
+                return self.schedule(work: .run(run.id) { .ended(action.effect, report, at: $0) })
+            }
+            for node in nodes {
+                self.checkChange(of: node, by: run)
+            }
             if let node = action.target, run.changedNodes.insert(node).inserted {
                 self.schedule(work: .monitor(.runChanged(run.id, node, at: self.now)))
             }
@@ -183,7 +211,13 @@ extension History {
             self.note("\(run.id) ends as \(outcome)")
             let delay = self.span(upTo: .seconds(1))
             self.schedule(work: .monitor(.runEnded(run.id, outcome, run.remarks, at: self.now + delay)), after: delay)
-        case .observe, .probe, .stop, .note: break
+        case .observe(let request, let nodes):
+            let reports = nodes.map { ProbeReport(target: $0, facts: self.truth.facts(of: $0)) }
+            self.schedule(work: .run(run.id) { .observed(request, reports: reports, at: $0) })
+        case .note(.paused): self.schedule(work: .monitor(.runWaits(run.id, true, at: self.now)))
+        case .note(.unpaused):
+            self.schedule(work: .monitor(.runWaits(run.id, !run.machine.openGates.isEmpty, at: self.now)))
+        case .probe, .stop, .note: break
         }
     }
 
@@ -195,6 +229,17 @@ extension History {
         switch (action.step.stepName.text, action.target) {
         case ("restart", let node?) where succeeds && self.truth.failure(of: node) == .crashed: self.recover(node)
         case ("stop", let node?) where succeeds && !self.truth.isCalm: _ = self.truth.fail(node, .crashed, at: self.now)
+        case ("halt", let node?) where succeeds && action.effectClass == .stops:
+            run.stoppedNodes.insert(node)
+            if !self.truth.isCalm, self.truth.fail(node, .crashed, at: self.now) {
+                self.note("\(id) stops \(node)")
+                self.truth.stoppedBy[node] = id
+            }
+        case (_, let node?) where succeeds && action.effectClass == .starts:
+            run.stoppedNodes.remove(node)
+            if self.truth.failure(of: node) == .crashed {
+                self.recover(node)
+            }
         case ("drain", _) where succeeds && self.chance(70): run.concerns.first.map { self.endAlert($0) }
         default: break
         }

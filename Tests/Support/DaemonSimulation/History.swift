@@ -17,6 +17,8 @@ package struct History {
         case keepsObsoleteRequests
         case ignoresUnhandledNodes
         case forgetsProblemsAtRestart
+        case holdsNothingForRuns
+        case hidesLeftovers
     }
 
     enum Event {
@@ -30,6 +32,7 @@ package struct History {
         case awaitAnswer(queue: String, since: Instant, process: Int)
         case webhook
         case maintain
+        case operate(Operation)
         case freeze(for: Milliseconds)
         case unfreeze
         case reload
@@ -58,6 +61,8 @@ package struct History {
 
     let site: Site
     let fault: Fault?
+    /// Whether operators hold nodes and interfere with runs.
+    let isOperated: Bool
     var now = Instant(milliseconds: 0)
     var truth = Truth()
     var pager = Pager()
@@ -76,20 +81,25 @@ package struct History {
     var storedProblems: ProblemSnapshot?
     var storedConditions: [String: ConditionSnapshot] = [:]
     var freeze: Freeze?
+    var holds = HoldLedger()
 
     // The process.
     var daemon: SimulatedProcess?
     var processCount = 0
     var stoppedAt: Instant?
 
-    package init(seed: UInt64, of site: Site, fault: Fault? = nil, isTraced: Bool = false) {
+    package init(seed: UInt64, of site: Site, isOperated: Bool = false, fault: Fault? = nil, isTraced: Bool = false) {
         (self.site, self.fault, self.random, self.trace) = (site, fault, seed, isTraced ? [] : nil)
+        self.isOperated = isOperated
         self.configure()
         self.schedule(.start, after: .zero)
         self.schedule(.inspect, after: .seconds(30))
         self.schedule(.calm, after: Self.troubleTime)
         for _ in 0..<(3 + self.number(below: 10)) {
             self.planTrouble(at: Milliseconds(Int64(self.number(below: Int(Self.troubleTime.count) - 200_000))))
+        }
+        if isOperated {
+            self.planOperations()
         }
     }
 
@@ -118,7 +128,7 @@ package struct History {
 
     /// Chooses the watched runbooks.
     mutating func configure() {
-        let restart = self.site.restart[self.pick([0, 0, 0, 1, 1, 2])]
+        let restart = (self.isOperated ? self.site.holdingRestart : self.site.restart)[self.pick([0, 0, 0, 1, 1, 2])]
         self.plans =
             [self.site.drain, self.site.promote] + [restart, self.site.report].filter { _ in self.chance(90) }
     }
@@ -163,6 +173,7 @@ package struct History {
             }
         case .webhook: self.sendWebhook()
         case .maintain: self.requestMaintenance()
+        case .operate(let operation): self.operate(operation)
         case .freeze(let span):
             if self.freeze == nil {
                 self.setFreeze(Freeze(by: "ada", because: "change", since: self.now))

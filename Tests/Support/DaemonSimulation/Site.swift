@@ -18,6 +18,9 @@ package struct Site: Sendable {
     let inventory: Inventory
     /// The runbook for web servers, with each autonomy.
     let restart: [Plan]
+    /// The same with a command that declares a restart, and so holds its node.
+    let holdingRestart: [Plan]
+    let upgrade: Plan
     let report: Plan
     let drain: Plan
     let promote: Plan
@@ -31,7 +34,10 @@ package struct Site: Sendable {
             return node
         }
         self.inventory = Inventory(clusterName: "shop", clusterID: "", nodes: nodes, services: [])
-        self.restart = try ["automatic", "approve", "observe"].map { try PlanFixture.plan(Self.restart($0)) }
+        let autonomies = ["automatic", "approve", "observe"]
+        self.restart = try autonomies.map { try PlanFixture.plan(Self.restart($0, effect: "changes")) }
+        self.holdingRestart = try autonomies.map { try PlanFixture.plan(Self.restart($0, effect: "restarts")) }
+        self.upgrade = try PlanFixture.plan(Self.upgrade)
         self.report = try PlanFixture.plan(Self.report)
         self.drain = try PlanFixture.plan(Self.drain)
         self.promote = try PlanFixture.plan(Self.promote)
@@ -54,7 +60,7 @@ package struct Site: Sendable {
         return settings
     }
 
-    private static func restart(_ autonomy: String) -> String {
+    private static func restart(_ autonomy: String, effect: String) -> String {
         """
         runbook: restart
         parameters: { node: { type: string } }
@@ -66,10 +72,25 @@ package struct Site: Sendable {
         autonomy: \(autonomy)
         locks: [web]
         steps:
-          - { id: restart, run: { targets: chosen, command: [restart], effect: changes } }
+          - { id: restart, run: { targets: chosen, command: [restart], effect: \(effect) } }
           - { id: undrain, run: { targets: chosen, command: [undrain], effect: changes } }
         """
     }
+
+    private static let upgrade = """
+        runbook: upgrade
+        parameters: { node: { type: string } }
+        targets:
+          chosen: { nodes: ["${{ parameters.node }}"] }
+        steps:
+          - id: halt
+            run: { targets: chosen, command: [halt], effect: stops }
+            undo: { run: { command: [boot], effect: starts } }
+          - { id: install, run: { targets: chosen, command: [install], effect: changes } }
+          - { id: soak, pause: 2m }
+          - { id: boot, run: { targets: chosen, command: [boot], effect: starts }, if_failed: done }
+          - { id: done, finish: { outcome: succeeded } }
+        """
 
     private static let report = """
         runbook: report

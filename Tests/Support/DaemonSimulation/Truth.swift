@@ -18,6 +18,10 @@ struct Truth {
     var firing: [String: Instant] = [:]
     /// The time at which each node or queue last recovered.
     var endedAt: [String: Instant] = [:]
+    /// The latest period for which an operator has held each node.
+    var maintenance: [NodeName: Range<Instant>] = [:]
+    /// The run that has stopped each node, until the node recovers or an operator releases it.
+    var stoppedBy: [NodeName: RunID] = [:]
     /// Whether the trouble is over.
     var isCalm = false
 
@@ -36,7 +40,13 @@ struct Truth {
             return false
         }
         self.endedAt[node.text] = moment
+        self.stoppedBy[node] = nil
         return true
+    }
+
+    mutating func release(_ node: NodeName, at moment: Instant) {
+        self.maintenance[node] = self.maintenance[node].map { $0.lowerBound..<min($0.upperBound, moment) }
+        self.stoppedBy[node] = nil
     }
 
     func failure(of node: NodeName) -> Failure? { self.failures[node]?.kind }

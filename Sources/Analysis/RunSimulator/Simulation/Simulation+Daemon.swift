@@ -192,6 +192,7 @@ extension Simulation {
             self.note(.trigger, reason)
             self.queue.add(.withdrawn(reason), at: self.now)
         case .missed(_, let text), .expired(_, _, let text): self.note(.trigger, text)
+        case .backInService(let nodes): self.note(.monitor, "back in service: \(nodes.abbreviatedList)")
         case .frozen(let freeze): self.note(.trigger, freeze.text)
         case .thawed(let person): self.note(.trigger, "\(person) lifts the freeze")
         case .notificationSuppressed(let notice): self.note(.notice, "suppressed by the rate limit: \(notice.message)")

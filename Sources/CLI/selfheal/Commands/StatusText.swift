@@ -87,6 +87,9 @@ struct StatusText {
         if self.report.freezes.isEmpty {
             lines.append("Freezes: none")
         }
+        let holds = self.report.holds.prefix(self.listsAll ? .max : Self.listLimit)
+        lines +=
+            holds.map { "Maintenance: \($0.text.printable)" } + self.remainder(self.report.holds.count - holds.count)
         let instances = self.report.instances.map { "\($0.id) (\($0.isAlive ? $0.role : "missing"))" }
         return lines + (instances.isEmpty ? [] : ["Instances: \(instances.joined(separator: ", "))"])
     }

@@ -177,6 +177,9 @@ struct LiveSession {
                         + "'run' or 'resume' continues the delivery (see 'selfheal notify queue')"
                 )
             }
+            if let failure = self.engine.silences.failure {
+                Terminal.printMessage("warning: \(failure)")
+            }
             if let left {
                 Terminal.printMessage(left.text)
             }

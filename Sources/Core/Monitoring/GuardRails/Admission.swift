@@ -61,6 +61,7 @@ package struct Admission: Sendable {
         package var freeze: String?
         /// The reason why the daemon's own connectivity is suspect, or `nil`.
         package var connectivityProblem: String?
+        package var holds: [Hold] = []
 
         package init(now: Instant, limits: BlastRadiusLimits, observations: Observations?) {
             self.now = now
@@ -74,6 +75,7 @@ package struct Admission: Sendable {
     package let isUnattended: Bool
     /// The nodes of other clusters that the inventory lacks, whose changes count against their own limits.
     package var nodesElsewhere: Set<NodeName> = []
+    package var holdRules: HoldRules
     private let isForMassFailure: Bool
     private let isAdHoc: Bool
     private let panicThreshold: Int
@@ -89,6 +91,7 @@ package struct Admission: Sendable {
     package init(_ binding: RunBinding, isUnattended: Bool, panicThreshold: Int, after earlier: [Action] = []) {
         self.inventory = binding.inventory
         self.isUnattended = isUnattended
+        self.holdRules = HoldRules(binding, isTriggered: isUnattended)
         self.isForMassFailure = binding.plan.isForMassFailure
         self.isAdHoc = binding.plan.isAdHoc
         self.panicThreshold = panicThreshold
@@ -157,8 +160,10 @@ package struct Admission: Sendable {
             return nil
         }
         let target = ticket.act.changedTarget(in: self.inventory)
+        let held = self.holdRules.absentNodes(under: evidence.holds, at: evidence.now)
         let refusal =
-            evidence.observations.flatMap { self.availabilityRefusal(ticket, $0) }
+            self.holdRules.refusalToChange(ticket.nodes.map(\.name), under: evidence.holds, at: evidence.now)
+            ?? evidence.observations.flatMap { self.availabilityRefusal(ticket, $0, held: held) }
             ?? target.flatMap { self.blastRadiusRefusal($0, evidence, ledger) }
             ?? evidence.freeze
             ?? self.connectivityRefusal(ticket.act.effectClass, evidence.connectivityProblem)
@@ -186,17 +191,26 @@ package struct Admission: Sendable {
         }
     }
 
-    private func availabilityRefusal(_ ticket: ChangeLedger.Ticket, _ seen: Observations) -> String? {
+    private func availabilityRefusal(
+        _ ticket: ChangeLedger.Ticket,
+        _ seen: Observations,
+        held: Set<NodeName>
+    ) -> String? {
         for node in ticket.act.effectClass.takesDown ? ticket.nodes : [] {
             let rules = self.rules(for: ticket.act, on: node)
             let absent = ticket.absent.subtracting([node.name])
             let quorumRefusals = rules.quorums.compactMap { margin in
-                margin.refusal(direct: seen.voters[margin.role] ?? [], monitored: seen.monitored, besides: absent)
+                margin.refusal(
+                    direct: seen.voters[margin.role] ?? [],
+                    monitored: seen.monitored,
+                    besides: absent,
+                    held: held
+                )
             }
             let refusal =
                 quorumRefusals.first
                 ?? rules.lostQuorum.flatMap { $0.refusal(voters: seen.voters[$0.role] ?? [], ports: seen.ports) }
-                ?? rules.peers?.refusal(seeing: seen.monitored, besides: absent)
+                ?? rules.peers?.refusal(seeing: seen.monitored, besides: absent.union(held))
             if let refusal {
                 return refusal
             }

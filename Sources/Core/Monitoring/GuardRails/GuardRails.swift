@@ -18,6 +18,10 @@ struct GuardRails {
         /// Refuse this firing.
         case refuse(because: String)
         case observe
+
+        var startsRun: Bool {
+            if case .ask = self { true } else { self == .start }
+        }
     }
 
     struct Coming: Hashable {
@@ -43,6 +47,7 @@ struct GuardRails {
         private let identity: [String: String]
         /// Whether its trigger has `for_each`.
         private(set) var isForEachNode = false
+        private(set) var isCondition = false
 
         init(_ firing: WatchedRunbook.Firing) {
             let trigger = firing.trigger
@@ -51,6 +56,7 @@ struct GuardRails {
             let constants = (trigger.parameters ?? []).filter(\.value.cel.freeNames.isEmpty).map(\.name)
             self.identity = firing.parameters.filter { !constants.contains($0.key) }.mapValues(\.text)
             self.isForEachNode = trigger.forEach != nil
+            self.isCondition = true
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow
@@ -94,6 +100,7 @@ struct GuardRails {
     let inventory: Inventory
     /// The reason that a runbook's locks are unavailable, by runbook.
     let lockConflicts: [String: String]
+    let held: HeldNodes
 
     /// Returns the indices of the runs that match the predicate.
     ///
@@ -103,22 +110,23 @@ struct GuardRails {
     }
 
     /// Whether our own connectivity is suspect: there are at least two nodes, and more than half are unknown.
-    static func isConnectivitySuspect(_ health: HealthModel, of watched: Int) -> Bool {
-        watched > 1 && health.count(.unknown) * 2 > watched
+    static func isConnectivitySuspect(_ nodes: (unseen: Int, all: Int)) -> Bool {
+        nodes.all > 1 && nodes.unseen * 2 > nodes.all
     }
 
     /// Describes the suspected connectivity problem, or returns `nil` if there is none.
-    static func connectivityProblem(_ health: HealthModel, of watched: Int) -> String? {
-        self.isConnectivitySuspect(health, of: watched)
-            ? "\(health.count(.unknown)) of \(watched) nodes are unreachable; Selfheal's own network connection may be the cause"
+    static func connectivityProblem(_ nodes: (unseen: Int, all: Int)) -> String? {
+        self.isConnectivitySuspect(nodes)
+            ? "\(nodes.unseen) of \(nodes.all) nodes are unreachable; Selfheal's own network connection may be the cause"
             : nil
     }
 
     /// Returns the verdict that suppresses all triggers of a runbook regardless of earlier runs, if there is one.
     private func blanketHold(of runbook: WatchedRunbook, at moment: Instant, needsConnectivity: Bool = true) -> Verdict?
     {
-        if let text = self.freeze?.text
-            ?? (needsConnectivity ? Self.connectivityProblem(self.health, of: self.watched) : nil)
+        let nodes = Self.reachability(self.health, of: self.watched, held: self.held)
+        if let text = self.freeze?.text ?? (needsConnectivity ? Self.connectivityProblem(nodes) : nil)
+            ?? self.held.silences[runbook.name]?.text(at: moment)
         {
             return .hold(because: text, until: nil)
         }
@@ -136,7 +144,9 @@ struct GuardRails {
         switch verdict {
         case .hold(let why, _, _): return why
         case .observe: return "'\(runbook.name)' now has 'autonomy: observe', so it does not start runs"
-        case .start, .ask, .refuse: return nil
+        case .start, .ask, .refuse:
+            let held = self.obstruction(of: runbook, given: run.parameters, isForCondition: false, at: moment)
+            return held?.hasLapsed == false ? held?.text : nil
         }
     }
 
@@ -193,12 +203,19 @@ struct GuardRails {
         if case .busy(let text) = load {
             return .hold(because: text, until: nil)
         }
+        let held = self.obstruction(of: runbook, given: cause.given, isForCondition: cause.isCondition, at: moment)
+        if let held, !held.hasLapsed {
+            return .hold(because: held.text, until: nil, onlySubject: true)
+        }
         let verdict = self.verdict(
             on: runbook,
             given: cause.given,
             after: recentOccurrences,
             asksIfSeveralDown: cause.isForEachNode && self.settings.asksIfSeveralDown
         )
+        if let held, verdict.startsRun {
+            return .ask(because: held.text)
+        }
         if case .unknown(let text) = load, verdict == .start {
             return .ask(because: text)
         }
@@ -207,8 +224,12 @@ struct GuardRails {
 
     /// Whether a start waits only for other runs, which usually end soon.
     func waitsForOtherRuns(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Bool {
-        self.blanketHold(of: runbook, at: moment) == nil && self.holdForCommandsInDoubt(runbook) == nil
-            && (self.holdForOtherRuns(runbook, cause) ?? self.concurrencyHold(at: moment)) != nil
+        guard self.blanketHold(of: runbook, at: moment) == nil, self.holdForCommandsInDoubt(runbook) == nil else {
+            return false
+        }
+        return (self.holdForOtherRuns(runbook, cause) ?? self.concurrencyHold(at: moment)) != nil
+            || self.obstruction(of: runbook, given: cause.given, isForCondition: cause.isCondition, at: moment)?.isBrief
+                == true
     }
 
     private func holdForOtherRuns(_ runbook: WatchedRunbook, _ cause: Cause) -> Verdict? {
@@ -405,7 +426,8 @@ struct GuardRails {
         after recentOccurrences: [KnownRun],
         asksIfSeveralDown: Bool = false
     ) -> Verdict {
-        let (down, size) = self.worstCluster(among: runbook.company(given: given))
+        let company = runbook.company(given: given)
+        let (down, size) = self.worstCluster(among: company)
         // A single failure is never a mass failure, however small the group.
         let isPanic = down > 1 && down * 100 > size * self.settings.panicThreshold
         let share =
@@ -420,7 +442,10 @@ struct GuardRails {
             if isPanic {
                 return .ask(because: share)
             }
-            if asksIfSeveralDown, down > 1 {
+            // The cause of a held node's failure is known.
+            if asksIfSeveralDown, down > 1,
+                self.worstCluster(among: company.filter { self.held.excuse(of: $0) == nil }).down > 1
+            {
                 return .ask(because: "\(down) of its \(size.counted("node")) are down, which may have a common cause")
             }
             if let objection = runbook.objection {

@@ -38,8 +38,13 @@ package struct QuorumMargin: Hashable, Sendable {
     /// Returns the reason that the target must not be taken down now, or `nil`.
     ///
     /// A voter's `direct` answer comes first, because its monitor may only watch a port or an exporter. `others` are
-    /// the nodes that our actions are currently taking down.
-    package func refusal(direct: [ProbeReport], monitored: [ProbeReport], besides others: Set<NodeName>) -> String? {
+    /// the nodes that our actions are currently taking down, and `held` those that may be stopped at any moment.
+    package func refusal(
+        direct: [ProbeReport],
+        monitored: [ProbeReport],
+        besides others: Set<NodeName>,
+        held: Set<NodeName> = []
+    ) -> String? {
         let answers = direct.filter { $0.facts["answered"] == .bool(true) && $0.facts["serving"] != nil }
         let (reports, unlisted) = (answers + monitored, self.unlistedVoters(in: answers))
         let size = self.voters.count + unlisted.count
@@ -57,6 +62,8 @@ package struct QuorumMargin: Hashable, Sendable {
                 isTargetServing = isServing
             } else if others.contains(voter) {
                 absent.append("\(voter) has a command in progress")
+            } else if isServing == true, held.contains(voter) {
+                absent.append("\(voter) is held, and so counts as down")
             } else if isServing == true {
                 serving += 1
             } else {

@@ -10,4 +10,13 @@ struct NodeObservation: Hashable, Sendable {
     let facts: [String: Fact]
     /// The health as expressions see it, kept separate from the probe's facts.
     let health: Fact?
+
+    /// The observation of a held node, which is down if it cannot be shown to be up.
+    var withoutUnknownHealth: NodeObservation {
+        guard self.health == nil else {
+            return self
+        }
+        let facts = self.facts.merging(["serving": .bool(false), "answered": .bool(false)]) { known, _ in known }
+        return NodeObservation(node: self.node, facts: facts, health: HealthModel.Health.down.fact)
+    }
 }

@@ -32,6 +32,8 @@ package enum MonitorEvent: Hashable, Sendable {
     indirect case runEnded(RunID, RunOutcome?, RunRemarks = RunRemarks(), hasLeftDoubt: Bool = false, at: Instant)
     /// The run has sent a command that changes this node.
     case runChanged(RunID, NodeName, at: Instant)
+    /// These are now all the holds.
+    case holdsChanged([Hold], at: Instant)
     /// Operators have resolved everything that an ended run left in doubt.
     case runSettled(RunID, at: Instant)
     /// An operator requests a run.
@@ -62,7 +64,7 @@ package enum MonitorEvent: Hashable, Sendable {
             .runWaits(_, _, let at),
             .runInDoubt(_, _, let at),
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
-            .runChanged(_, _, let at), .raised(_, _, _, _, let at), .cleared(_, _, let at),
+            .holdsChanged(_, let at), .runChanged(_, _, let at), .raised(_, _, _, _, let at), .cleared(_, _, let at),
             .asked(_, _, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
             at
@@ -176,6 +178,8 @@ package enum MonitorLogEvent: Hashable, Sendable {
     case expired([Int64], runbook: String, String)
     /// Cron occurrences were missed while the daemon was not running.
     case missed(runbook: String, String)
+    /// These nodes have recovered since their holds lapsed; the daemon removes those holds.
+    case backInService([NodeName])
     case frozen(Freeze)
     case thawed(by: PersonName)
     /// The rate limit suppressed this notification.
@@ -277,7 +281,7 @@ package struct KnownRun: Hashable, Sendable {
     package var isWaiting = false
     /// The remarks of an ended run; after a restart, only those that a rule needs are known.
     package var remarks = RunRemarks()
-    /// The nodes that it has changed.
+    /// The nodes that it has changed, which may fail without a hold if a command does not declare that it stops them.
     package var changedNodes: Set<NodeName> = []
     /// The incident of a triggered run, if it is not the run's id.
     package var incident: String?

@@ -187,7 +187,8 @@ extension MonitorMachine {
         while let (index, waiting) = self.alerts.next(for: name, from: place, at: self.now, busy: taken) {
             let cause = GuardRails.Cause(waiting)
             let verdict =
-                self.holdForFlapping(waiting)
+                self.holdOnNode(of: waiting).map { .hold(because: $0, until: nil, onlySubject: true) }
+                ?? self.holdForFlapping(waiting)
                 ?? self.guardRails.verdict(on: self.runbooks[self.position(of: name)], cause, at: self.now)
             if case .hold(let why, let until, let onlySubject) = verdict {
                 self.hold(waiting, because: why, until: until)
@@ -209,6 +210,16 @@ extension MonitorMachine {
         }
         self.alertHoldUntil[name] = self.alerts.wakeAt(for: name, after: self.now)
         return !self.alerts.isEmpty(for: name)
+    }
+
+    /// Describes the hold on a node that an alert passes to its runbook; the alert waits without a notification.
+    private func holdOnNode(of waiting: AlertQueue.Waiting) -> String? {
+        guard !self.held.isEmpty else {
+            return nil
+        }
+        let values = waiting.values.values
+        let node = self.held.excused.keys.filter { name in values.contains { self.mayRefer($0, name) } }.min()
+        return node.flatMap { self.held.text(of: $0, at: self.now) }
     }
 
     /// Defers an alert that passes a flapping node to its runbook, until the node is stable.
@@ -278,7 +289,9 @@ extension MonitorMachine {
         let reason = "\(self.reason(waiting)); \(why)"
         let (runbook, key) = (self.runbooks[self.position(of: name)], self.problem(of: waiting))
         let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(waiting), at: self.now)
-        if self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil) {
+        if self.isSilenced(key) || self.holdOnNode(of: waiting) != nil {
+            self.problems.obstruct(key, .delayed, why)
+        } else if self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil) {
             let isOutage =
                 self.problems.open[key].map { $0.obstacle?.kind == .blocked && self.hasDownNode($0) } ?? false
             self.problems.report(key, isOutage ? .critical : runbook.plan.severity, "'\(name)' is delayed: \(reason)")

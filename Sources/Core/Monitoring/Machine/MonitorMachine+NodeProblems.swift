@@ -86,7 +86,9 @@ extension MonitorMachine {
             return
         }
         let nodes = group.flatMap(\.nodes)
-        let reason = self.reasonForNoRun(on: nodes)
+        let lostQuorum = nodes.filter { self.held.excuse(of: $0) != nil }.compactMap { self.lostQuorum(of: $0) }.first
+        let hold = nodes.compactMap { self.held.text(of: $0, at: self.now) ?? self.lapse(on: $0) }.first
+        let reason = (hold ?? self.reasonForNoRun(on: nodes)) + (lostQuorum.map { ", but \($0)" } ?? "")
         let span = self.now.elapsed(since: first.since).rounded
         let message =
             group.count == 1
@@ -96,7 +98,7 @@ extension MonitorMachine {
         for problem in group {
             self.problems.open[problem.key]?.checkAt = nil
             self.problems.obstruct(problem.key, .unhandled, reason)
-            self.problems.report(problem.key, problem.severity, message)
+            self.problems.report(problem.key, lostQuorum == nil ? problem.severity : .critical, message)
         }
     }
 
@@ -128,6 +130,7 @@ extension MonitorMachine {
 
     enum Cover {
         case problem
+        case hold(String)
         case run(RunID)
         case maintenance(String)
         case pendingTrigger(runbook: String, until: Instant)
@@ -160,6 +163,9 @@ extension MonitorMachine {
     func cover(of node: NodeName, _ coverage: Coverage) -> Cover? {
         if coverage.explained.contains(node) || self.wasConnectivitySuspect && self.health(of: node) == .unknown {
             return .problem
+        }
+        if let text = self.held.text(of: node, at: self.now) {
+            return self.lostQuorum(of: node) == nil ? .hold(text) : nil
         }
         if let run = coverage.changed[node] {
             return .run(run)

@@ -49,7 +49,7 @@ extension MonitorMachine {
             switch self.cover(of: NodeName(problem.key.subject), coverage) {
             case .problem: return nil
             case .run(let run): return (.running, "run \(run) has changed the node and is in progress")
-            case .maintenance(let text): return (.delayed, text)
+            case .hold(let text), .maintenance(let text): return (.delayed, text)
             case .pendingTrigger(let runbook, let until):
                 return (.pending, "the trigger of '\(runbook)' fires in \(until.elapsed(since: self.now).rounded)")
             case nil: break

@@ -142,7 +142,7 @@ extension MonitorMachine {
     }
 
     mutating func observeConnectivity() {
-        let isSuspect = GuardRails.isConnectivitySuspect(self.health, of: self.schedule.nodes.count)
+        let isSuspect = GuardRails.isConnectivitySuspect(self.reachability)
         let hasChanged = isSuspect != self.wasConnectivitySuspect
         self.wasConnectivitySuspect = isSuspect
         guard !self.isPassive, hasChanged || self.problems.keys[.daemon]?.isEmpty == false else {
@@ -150,7 +150,7 @@ extension MonitorMachine {
         }
         let name = self.label.map { "connectivity-\($0)" } ?? "connectivity"
         let isOpen = self.problems.open[Problem.Key(.daemon, name)] != nil
-        let (unseen, all) = (self.health.count(.unknown), self.schedule.nodes.count)
+        let (unseen, all) = self.reachability
         if hasChanged {
             self.effects.append(.note(isSuspect ? .blind(unseen: unseen, of: all) : .sighted))
         }

@@ -114,7 +114,7 @@ extension MonitorMachine {
 
     /// The reason that our own connectivity is suspect, or `nil`.
     package var connectivityProblem: String? {
-        GuardRails.connectivityProblem(self.health, of: self.schedule.nodes.count)
+        GuardRails.connectivityProblem(self.reachability)
     }
 
     /// Returns the run that was already started for this failure, possibly by a previous daemon.

@@ -51,6 +51,9 @@ extension MonitorMachine {
         until end: Instant?
     ) {
         let key = self.problem(of: firing, of: runbook)
+        guard !self.isSilenced(key) else {
+            return self.problems.obstruct(key, .delayed, why)
+        }
         let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(firing), at: self.now)
         guard self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil),
             let problem = self.problems.open[key]

@@ -6,7 +6,7 @@ package import RunVocabulary
 
 /// Describes the current state, for operators and for the guard rails.
 extension MonitorMachine {
-    /// Describes a runbook's next and missed cron occurrences, flapping nodes and alert counts, or returns `nil` if
+    /// Describes a runbook's next and missed cron occurrences, flapping nodes, alert counts and holds, or returns `nil` if
     /// there are none.
     package func outlook(of runbook: String) -> String? {
         let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
@@ -15,7 +15,7 @@ extension MonitorMachine {
         let nodes = self.runbooks.first { $0.name == runbook }?.nodeStates(at: self.now) ?? []
         let texts =
             [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
-            + self.alertCounts(of: runbook) + nodes
+            + self.alertCounts(of: runbook) + nodes + self.holdTexts(for: runbook)
         return texts.isEmpty ? nil : texts.joined(separator: "; ")
     }
 
@@ -28,6 +28,10 @@ extension MonitorMachine {
 
     var maintenance: Maintenance {
         Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset)
+    }
+
+    var reachability: (unseen: Int, all: Int) {
+        GuardRails.reachability(self.health, of: self.schedule.nodes.count, held: self.held)
     }
 
     var guardRails: GuardRails {
@@ -43,7 +47,8 @@ extension MonitorMachine {
             maintenance: self.maintenance,
             watched: self.schedule.nodes.count,
             inventory: self.inventory,
-            lockConflicts: self.lockConflicts
+            lockConflicts: self.lockConflicts,
+            held: self.held
         )
     }
 }

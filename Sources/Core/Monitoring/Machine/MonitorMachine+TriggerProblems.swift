@@ -30,7 +30,7 @@ extension MonitorMachine {
             return key
         }
         let named = firing.parameters.values.map { NodeName($0.text) }.filter(runbook.scope.contains).sorted()
-        let nodes = (named.isEmpty ? runbook.scope.sorted() : named).filter(self.isFailing)
+        let nodes = (named.isEmpty ? runbook.scope.subtracting(runbook.excused).sorted() : named).filter(self.isFailing)
         let summary =
             nodes.isEmpty
             ? "'\(firing.trigger.condition.text.prefix(300))' is true\(firing.parameterText)"
@@ -108,7 +108,10 @@ extension MonitorMachine {
                 continue
             }
             if let observation = runbook.end(of: subject) {
-                self.problems.resolve(key, haveRecovered ? recovery : observation)
+                let hold = problem.nodes.first(where: runbook.excused.contains).flatMap {
+                    self.held.text(of: $0, at: self.now)
+                }
+                self.problems.resolve(key, haveRecovered ? recovery : hold ?? observation)
             } else if haveRecovered, runbook.idleKind == .unknown,
                 !runbook.holding.contains(where: { $0.subject == subject })
             {
@@ -186,7 +189,7 @@ extension MonitorMachine {
             }
             self.runbooks[index].silences.notify()
             let key = Problem.Key(.trigger, runbook: runbook.name, Self.unknownSubject)
-            let unknown = runbook.scope.filter { self.health(of: $0) == .unknown }.sorted()
+            let unknown = runbook.scope.subtracting(runbook.excused).filter { self.health(of: $0) == .unknown }.sorted()
             // An unreachable node blocks only its own part of such a trigger, and has its own report.
             let isPerNode = !unknown.isEmpty && runbook.plan.triggers.allSatisfy { $0.forEach != nil }
             guard self.problems.open[key] == nil, !isPerNode else {

@@ -42,6 +42,7 @@ package struct MonitorMachine: Hashable, Sendable {
     private(set) var decided: [Decision.Kind?]
     package var history = DecisionHistory()
     var problems = ProblemMachine()
+    var held = HeldNodes()
     /// The earliest time at which the problems of conditions are reviewed again.
     var triggerReviewAt = Instant(milliseconds: 0)
     /// The problems of the previous daemon, until the first event.
@@ -193,6 +194,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.alertHoldUntil = [:]
         self.prepareProblems()
         self.closeProblemsOfRemovedNodes()
+        self.reviewHolds()
         self.take((self.unmatchedAlerts.map(\.accepted) + self.alerts.takeAll()).sorted { $0.number < $1.number })
         self.reviewTriggerProblems()
         return self.handle(.clockReached(at: self.now))
@@ -213,6 +215,7 @@ package struct MonitorMachine: Hashable, Sendable {
         soonest.add(self.isPassive ? nil : self.schedule.wakeAt)
         soonest.add(self.timetable.wakeAt)
         soonest.add(self.heartbeatAt)
+        soonest.add(self.held.wakeAt)
         for index in self.runbooks.indices {
             soonest.add(self.runbooks[index].wakeAt())
         }
@@ -299,6 +302,7 @@ package struct MonitorMachine: Hashable, Sendable {
             self.keepTime()
             self.prepareProblems()
             self.beginProblems()
+            self.reviewHolds()
             if self.runs.contains(where: \.isResumed) {
                 // Alerts cannot start runs until our connectivity is known.
                 self.schedule.expedite(self.health)
@@ -331,6 +335,9 @@ package struct MonitorMachine: Hashable, Sendable {
             self.runEnded(run, outcome)
             self.problems.runEnded(run, outcome, remarks, hasLeftDoubt: hasLeftDoubt)
         case .runChanged(let run, let node, _): self.noteChange(of: node, by: run)
+        case .holdsChanged(let holds, _):
+            self.held.all = holds
+            self.reviewHolds()
         case .runSettled(let run, _):
             self.update(run) { $0.isSettled = true }
             self.problems.runSettled(run)
@@ -365,6 +372,7 @@ package struct MonitorMachine: Hashable, Sendable {
     // MARK: Probing
 
     private mutating func clockReached() {
+        self.keepHolds()
         for index in self.runbooks.indices {
             self.runbooks[index].clockReached(at: self.now)
         }
@@ -453,6 +461,7 @@ package struct MonitorMachine: Hashable, Sendable {
     }
 
     private mutating func healthChecked(_ reports: [ProbeReport], by monitor: String) {
+        var hasSettledNodes = false
         for report in reports {
             // Ignore a node that was removed in the meantime.
             guard let node = report.target, let place = self.schedule.answered(node, by: monitor) else {
@@ -473,13 +482,21 @@ package struct MonitorMachine: Hashable, Sendable {
             if !self.isPassive, change != nil || health == .up && self.problems.keys[.node]?.isEmpty == false {
                 self.observeNode(node, facts)
             }
+            if !self.held.isEmpty, self.held.see(node, self.health, at: self.now) {
+                hasSettledNodes = true
+                self.observeSettled(node)
+            }
             var seen = NodeObservation(node: node, facts: facts, health: health?.fact)
             if self.flaps.flapping.contains(node), let text = self.flaps.text(node, self.settings) {
                 seen = NodeObservation(node: node, facts: ["problem": .string(text)], health: nil)
             }
+            let isHeld = self.held.excuse(of: node) != nil
             for index in self.runbooks.indices {
-                self.runbooks[index].observe(seen, at: self.now)
+                self.runbooks[index].observe(seen, isHeld: isHeld, at: self.now)
             }
+        }
+        if hasSettledNodes {
+            self.excuseHeldNodes()
         }
         self.observeConnectivity()
         for index in self.runbooks.indices where self.runbooks[index].isBehind {
@@ -489,12 +506,13 @@ package struct MonitorMachine: Hashable, Sendable {
     }
 
     private mutating func hasChanged(_ change: HealthModel.Health, of node: NodeName, _ facts: [String: Fact]) {
+        // The restarts during maintenance are not flapping.
+        let flaps = self.held.excuse(of: node) == nil && self.flaps.changed(node, at: self.now, self.settings)
         guard !self.isPassive else {
-            _ = self.flaps.changed(node, at: self.now, self.settings)
             return
         }
         self.effects.append(.note(.health(node, change, problem: HealthModel.reason(in: facts))))
-        if self.flaps.changed(node, at: self.now, self.settings), let text = self.flaps.text(node, self.settings) {
+        if flaps, let text = self.flaps.text(node, self.settings) {
             self.effects.append(.note(.flapping(node, text)))
             self.observeFlapping(node, text)
         }

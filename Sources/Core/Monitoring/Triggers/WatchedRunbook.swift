@@ -44,6 +44,8 @@ package struct WatchedRunbook: Hashable, Sendable {
     private let minUnknownDuration: Milliseconds
     /// The nodes that the runbook selects.
     let scope: Set<NodeName>
+    /// The held nodes that cannot fire its conditions.
+    private(set) var excused: Set<NodeName> = []
     private let company: PeerGroup
     let nodeParameters: NodeParameters
 
@@ -252,13 +254,28 @@ package struct WatchedRunbook: Hashable, Sendable {
         }.min()
     }
 
-    /// Records an observation.
+    mutating func excuse(_ nodes: Set<NodeName>, at moment: Instant) {
+        guard nodes != self.excused else {
+            return
+        }
+        self.excused = nodes
+        for index in self.conditions.evaluators.indices {
+            self.conditions.evaluators[index].excuse(nodes)
+        }
+        self.isBehind = true
+        if self.evaluatedAt != nil {
+            self.clockReached(at: moment)
+        }
+    }
+
+    /// Records an observation; an excused node that is not up counts as down, even if it is unreachable.
     ///
     /// Nodes outside the runbook's scope are ignored.
-    mutating func observe(_ seen: NodeObservation, at moment: Instant) {
+    mutating func observe(_ seen: NodeObservation, isHeld: Bool, at moment: Instant) {
         guard self.scope.contains(seen.node) else {
             return
         }
+        let seen = isHeld && self.excused.contains(seen.node) ? seen.withoutUnknownHealth : seen
         let mayEndEpisodes = self.episodes.see(seen)
         for index in self.conditions.evaluators.indices {
             self.conditions.evaluators[index].see(seen.node, seen.facts, health: seen.health, at: moment)

@@ -133,6 +133,11 @@ package struct TriggerEvaluator: Hashable, Sendable {
         self.view.see(node, facts, health: health, at: self.context.now, for: self.staleAfter)
     }
 
+    /// Names the nodes that must not make the condition true or unknown, although they can still make it false.
+    package mutating func excuse(_ nodes: Set<NodeName>) {
+        self.view.excuse(nodes)
+    }
+
     /// Evaluates the condition with all observations so far.
     ///
     /// - Returns: The instances whose state has changed. The first call returns every instance.

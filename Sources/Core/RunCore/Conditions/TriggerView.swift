@@ -54,6 +54,8 @@ struct TriggerView: Hashable, Sendable {
     private var changed: Set<TriggerEvaluator.Instance> = []
     /// The earliest time at which any fact can become stale.
     private var staleAt: Instant?
+    /// The places of the excused nodes.
+    private var excused: Set<Int> = []
 
     init(of trigger: PlanTrigger, in context: RunContext) {
         let expressions = trigger.expressions
@@ -193,17 +195,70 @@ struct TriggerView: Hashable, Sendable {
         return lists
     }
 
+    mutating func excuse(_ nodes: Set<NodeName>) {
+        let places = Set(nodes.compactMap { self.places[$0] })
+        self.hasChangedForAll = self.hasChangedForAll || places != self.excused
+        self.excused = places
+    }
+
+    /// The selections without the excused nodes.
+    ///
+    /// One that would be empty has them as healthy nodes instead, because `all` is true for an empty list.
+    private var unexcusedLists: (lists: NamedValues, hasStandIns: Bool) {
+        var (lists, hasStandIns): (NamedValues, Bool) = ([:], false)
+        let facts: [String: Fact] = [
+            "health": .string("up"), "serving": .bool(true), "answered": .bool(true), "problem": .string(""),
+        ]
+        for (name, places) in self.selections {
+            var values = places.filter { !self.excused.contains($0) }.map { self.snapshots[$0].value }
+            if values.isEmpty {
+                hasStandIns = true
+                values = places.map { self.snapshots[$0] }.map { snapshot in
+                    NodeValue.value(
+                        of: snapshot.node,
+                        self.fields,
+                        seen: snapshot.at.map { NodeSnapshot(facts: facts, at: $0) }
+                    )
+                }
+            }
+            lists.set(name, to: .list(values))
+        }
+        return (lists, hasStandIns)
+    }
+
     /// Whether an instance must be reevaluated.
     var isOutdated: Bool {
         self.alwaysReevaluates || self.hasChangedForAll || !self.changed.isEmpty
     }
 
     /// Evaluates the instances whose facts have changed.
+    ///
+    /// With excused nodes, a condition must hold without them, and must not fail with them. So they fire nothing, but
+    /// a clause that requires a quorum still counts them.
     mutating func results(of trigger: PlanTrigger, in context: RunContext) -> [Result] {
         let isForAll = self.alwaysReevaluates || self.hasChangedForAll
         let instances = isForAll ? self.nodes.indices.map { $0 + 1 } : self.changed.sorted()
         (self.hasChangedForAll, self.changed) = (false, [])
-        var values = self.lists
+        let all = self.results(of: instances, trigger, with: self.lists, in: context)
+        guard !self.excused.isEmpty, all.contains(where: { $0.verdict != .fails }) else {
+            return all
+        }
+        let (lists, hasStandIns) = self.unexcusedLists
+        return zip(all, self.results(of: instances, trigger, with: lists, in: context)).map { with, without in
+            let fails =
+                with.verdict == .fails || self.excused.contains(with.instance - 1)
+                || hasStandIns && without.verdict != .holds
+            return fails ? Result(instance: with.instance, verdict: .fails) : without
+        }
+    }
+
+    private func results(
+        of instances: [TriggerEvaluator.Instance],
+        _ trigger: PlanTrigger,
+        with lists: NamedValues,
+        in context: RunContext
+    ) -> [Result] {
+        var values = lists
         guard let clauses = self.clauses else {
             let verdict = context.verdict(on: trigger.condition, with: values)
             let result = Result(instance: TriggerEvaluator.whole, verdict: verdict)
@@ -260,14 +315,18 @@ struct TriggerView: Hashable, Sendable {
     func explanation(of trigger: PlanTrigger, in context: RunContext) -> String {
         var values = self.lists
         guard let clauses = self.clauses else {
+            guard self.excused.isEmpty || context.verdict(on: trigger.condition, with: values) == .fails else {
+                return "'\(trigger.condition.text)' is not true without the held nodes"
+            }
             return context.explanation(ofFalse: trigger.condition, with: values)
         }
-        for place in self.nodes.indices {
+        for place in self.nodes.indices where !self.excused.contains(place) {
             values.set(clauses.variable, to: self.snapshots[place].value)
             if clauses.ownVerdict(with: values, in: context) == .holds {
                 return "for \(self.nodes[place]), \(context.explanation(ofFalse: trigger.condition, with: values))"
             }
         }
         return "'\(trigger.condition.text)' holds for none of \(self.nodes.count.counted("node"))"
+            + (self.excused.isEmpty ? "" : ", apart from held ones")
     }
 }

@@ -27,6 +27,7 @@ extension KeyTable {
             default: "1m",
             "The time between two requests of 'heartbeat_url'."
         ),
+        Key("alertmanager", .table(.alertmanager), "The Alertmanager in which the alerts of held nodes are silenced."),
         Key("load", .table(.load), "A limit on the cluster's load, above which triggers wait."),
         Key(
             "maintenance",

@@ -78,6 +78,7 @@ struct ConfigurationReader {
             }
             site.heartbeatURLInterval =
                 self.span("heartbeat_url_interval", &section)?.value ?? site.heartbeatURLInterval
+            site.alertmanager = self.alertmanager(&section)
             site.manualRunbooks = self.runbookPaths("manual", &section)
             site.watchedRunbooks = self.watch(&section, reachable, &site.watch, &load)
         }

@@ -72,7 +72,7 @@ package struct EncodedChange: Sendable {
 
 /// A notice that something has changed, after which a client reads it again.
 package struct Change: Hashable, Sendable, Codable {
-    /// `run`, `nodes` or `freezes`.
+    /// `run`, `nodes`, `freezes` or `holds`.
     package var kind: String
     package var run: RunEntry?
 

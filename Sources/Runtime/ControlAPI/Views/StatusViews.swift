@@ -14,6 +14,7 @@ package struct StatusReport: Hashable, Sendable, Codable {
     package var waitingAlerts: Int
     package var nodes: [NodeSummary]
     package var freezes: [FreezeStatus]
+    package var holds: [HoldEntry]
     /// The daemons that share the store; empty with SQLite.
     package var instances: [InstanceEntry]
 
@@ -26,6 +27,7 @@ package struct StatusReport: Hashable, Sendable, Codable {
         waitingAlerts: Int,
         nodes: [NodeSummary],
         freezes: [FreezeStatus],
+        holds: [HoldEntry],
         instances: [InstanceEntry]
     ) {
         self.at = at
@@ -36,6 +38,7 @@ package struct StatusReport: Hashable, Sendable, Codable {
         self.waitingAlerts = waitingAlerts
         self.nodes = nodes
         self.freezes = freezes
+        self.holds = holds
         self.instances = instances
     }
 
@@ -48,6 +51,7 @@ package struct StatusReport: Hashable, Sendable, Codable {
         case waitingAlerts = "waiting_alerts"
         case nodes = "nodes"
         case freezes = "freezes"
+        case holds = "holds"
         case instances = "instances"
     }
 }

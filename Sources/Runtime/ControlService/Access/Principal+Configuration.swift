@@ -124,7 +124,7 @@ extension Principal {
         case .freeze(_, let name?, _), .unfreezeCluster(let name):
             try self.require(.freeze, on: (try? configuration.cluster(named: name))?.inventory.clusterName ?? name)
         case .freeze, .unfreeze: try self.require(.freeze, on: Permission.everything)
-        case .why, .status, .closeProblem, .debug: break
+        case .why, .status, .closeProblem, .maintenance, .debug: break
         }
     }
 }

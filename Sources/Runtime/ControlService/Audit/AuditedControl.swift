@@ -164,6 +164,9 @@ extension DaemonRequest: AuditedRequest {
         case .why: "why"
         case .status: "status"
         case .closeProblem: "close"
+        case .maintenance(.start): "maintenance start"
+        case .maintenance(.end): "maintenance end"
+        case .maintenance(.list): "maintenance list"
         case .debug(.status), .debug(.health), .debug(.metrics): "debug"
         case .debug(.change), .debug(.reset): "debug change"
         }
@@ -172,6 +175,7 @@ extension DaemonRequest: AuditedRequest {
     var isRead: Bool {
         switch self {
         case .why, .status, .debug(.status), .debug(.health), .debug(.metrics): true
+        case .maintenance(let request): if case .list = request { true } else { false }
         case .closeProblem, .freeze, .unfreeze, .unfreezeCluster, .debug(.change), .debug(.reset): false
         }
     }

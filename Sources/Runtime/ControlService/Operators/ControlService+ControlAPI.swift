@@ -59,6 +59,9 @@ extension ControlService: ControlAPI {
         if case .status(let cluster) = request {
             return .status(try await self.status(of: cluster, as: principal))
         }
+        if case .maintenance(let request) = request {
+            return try await ControlFailure.describing { try await self.maintenance.perform(request, as: principal) }
+        }
         if case .closeProblem(let id, let reason) = request {
             return try await self.close(problem: id, because: reason, as: principal)
         }

@@ -153,6 +153,9 @@ extension ControlService {
             {
                 throw ControlFailure(.invalid, left.text, help: ControlFailure.anyway)
             }
+            if !order.isAnyway, let refusal = try await self.engine.holdAgainstStart(of: binding, hasLocks: false) {
+                throw ControlFailure(.conflict, refusal, help: "use --force to start it anyway")
+            }
         } catch {
             throw ControlFailure(describing: error)
         }

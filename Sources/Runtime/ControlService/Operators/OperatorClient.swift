@@ -47,7 +47,7 @@ package struct OperatorClient: Sendable {
 
     /// Sends a request.
     ///
-    /// Without an engine, a freeze is persisted for the next one.
+    /// Without an engine, a freeze or a hold is persisted for the next one.
     package func send(_ request: DaemonRequest) async throws(EngineError) -> OperatorAnswer {
         if let answer = try await self.ask(request) {
             return answer
@@ -58,6 +58,17 @@ package struct OperatorClient: Sendable {
         }
         return try await self.askStore(request) { log in
             let principal = self.configuration.localPrincipal
+            if case .maintenance(let request) = request {
+                let holds = HoldStore(store: log.trail.store, audit: log.trail)
+                let silences = SilenceKeeper(holds, of: log.trail.store)
+                return try await MaintenanceService(
+                    holds: holds,
+                    silences: silences,
+                    configuration: self.configuration,
+                    watched: nil
+                )
+                .perform(request, as: principal)
+            }
             try principal.requireFreezePermission(for: request, in: self.configuration)
             let freezes = FreezeStore(store: log.trail.store, audit: log.trail)
             return try await freezes.perform(request, by: principal.name, in: self.configuration)

@@ -14,6 +14,7 @@ actor ChangeFeed {
         var runs: [RunEntry]
         var health: [String: HealthModel.Health]
         var freezes: Freezes
+        var holds: [Hold]
     }
 
     /// Returns the present rights of each caller, or `nil` for one whose access has ended.
@@ -102,6 +103,9 @@ actor ChangeFeed {
             }
             if new.freezes != old.freezes {
                 changes.append(Item(change: EncodedChange(Change(kind: "freezes")), resource: nil))
+            }
+            if new.holds != old.holds {
+                changes.append(Item(change: EncodedChange(Change(kind: "holds")), resource: nil))
             }
             await self.send(changes)
             old = new

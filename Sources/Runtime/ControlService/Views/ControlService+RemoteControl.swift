@@ -100,7 +100,8 @@ extension ControlService: RemoteControl {
         return ChangeFeed.Snapshot(
             runs: runs,
             health: self.engine.daemon?.nodeHealth ?? [:],
-            freezes: try await self.engine.activeFreezes()
+            freezes: try await self.engine.activeFreezes(),
+            holds: try await self.engine.holds.current()
         )
     }
 }

@@ -49,6 +49,7 @@ extension ControlService {
             waitingAlerts: monitors.reduce(0) { $0 + $1.waitingAlerts },
             nodes: Self.summaries(of: nodes),
             freezes: freezes,
+            holds: try await ControlFailure.describing { try await self.maintenance.entries(in: name, for: principal) },
             instances: principal.may(.read, on: Permission.everything) ? self.instanceEntries : []
         )
     }

@@ -184,6 +184,7 @@ package struct Daemon: Sendable {
         for monitor in self.monitors {
             try await monitor.catchUp()
         }
+        try await self.engine.holds.announce()
         let routes = HTTPRoutes(daemon: self)
         self.attachDebugging(routes)
         // The responder holds the engine, which would never be released.
@@ -243,6 +244,7 @@ package struct Daemon: Sendable {
             await self.reportVanishedNodes(known: &missingVoters)
             await self.checkMemory(&memory)
             self.expireDebugOverride()
+            self.reportSilences()
             let offset = self.engine.clock.offset
             let wasSet = abs(offset.count - knownOffset.count) > Self.minClockJump.count
             knownOffset = wasSet ? offset : knownOffset

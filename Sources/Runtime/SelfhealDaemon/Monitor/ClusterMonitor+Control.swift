@@ -50,6 +50,10 @@ extension ClusterMonitor: AttachedMonitor {
         self.inbox.yield(.event(freeze.map { .froze($0, at: self.now) } ?? .thawed(by: person, at: self.now)))
     }
 
+    func holdsChanged(to holds: [Hold]) {
+        self.inbox.yield(.event(.holdsChanged(holds, at: self.now)))
+    }
+
     func settled(_ run: RunID) {
         self.inbox.yield(.event(.runSettled(run, at: self.now)))
     }

@@ -46,6 +46,7 @@ extension ClusterMonitor {
                 work.addTask { _ = await self.engine.notifyTriggerCleared(run, what: what) }
             case .withdrawn(let run, let reason): work.addTask { await self.withdraw(run, because: reason) }
             case .expired(let alerts, _, _): work.addTask { await self.answer { try await $0.expire(alerts) } }
+            case .backInService(let nodes): work.addTask { await self.forgetLapsedHolds(on: nodes) }
             default: break
             }
         case .decided(let decision):
@@ -84,6 +85,14 @@ extension ClusterMonitor {
                 "store",
                 "cannot store the result of an alert: \(EngineError(describing: error))"
             )
+        }
+    }
+
+    private func forgetLapsedHolds(on nodes: [NodeName]) async {
+        do {
+            try await self.engine.holds.forgetLapsedHolds(on: nodes)
+        } catch {
+            self.log(.error, "store", "cannot store the holds: \(EngineError(describing: error))")
         }
     }
 

@@ -89,6 +89,8 @@ extension ClusterMonitor {
         case .expired(let alerts, let runbook, let text):
             let fields = [JSONMember("runbook", .string(runbook)), JSONMember("count", .int(Int64(alerts.count)))]
             self.log(.warning, "alert_expired", "\(runbook): \(text)", fields)
+        case .backInService(let nodes):
+            self.log(.info, "back_in_service", "no longer left down by a hold: \(nodes.abbreviatedList)")
         case .frozen(let freeze): self.log(.warning, "frozen", freeze.text)
         case .thawed(let person): self.log(.warning, "unfrozen", "\(person) lifted the freeze")
         case .notificationSuppressed(let notice):

@@ -31,6 +31,7 @@ extension ClusterMonitor {
             problems: problems
         )
         machine.label = self.label
+        machine.inherit(holds: try await self.engine.holds.current())
         machine.isPassive = scope == .spanning
         machine.lockConflicts = await self.lockConflicts()
         machine.inherit(try await self.engine.conditions(in: scope), at: self.now)

@@ -7,6 +7,7 @@ extension DaemonProblem {
     static let runbooks = "runbooks"
     static let storeStall = "store-stall"
     static let backup = "backup"
+    static let silences = "alertmanager-silences"
     /// It has no observable end, so an operator closes it.
     static let droppedNodes = "dropped-nodes"
     static let unplannedTakeover = "unplanned-takeover"

@@ -36,6 +36,8 @@ package protocol AttachedMonitor: Sendable {
     func connectivityProblem() async -> String?
     /// Called once a freeze or its end is durable.
     func freezeChanged(to freeze: Freeze?, by person: PersonName)
+    /// Called with all holds whenever one has changed.
+    func holdsChanged(to holds: [Hold])
     /// Called when an ended run has no doubts left.
     func settled(_ run: RunID)
     /// Returns whether this exact plan is one of the watched runbooks.

@@ -74,6 +74,9 @@ package struct DryRun {
             ),
             secrets: RunSecrets(of: self.binding, parameters: [:], configured: self.configuration.secrets)
         )
+        if let refusal = walk.guardRails.refusalToStart {
+            self.output("without --force, the run would be refused: \(refusal)")
+        }
         for _ in 0..<Self.eventLimit where walk.end == nil {
             guard !inbox.isEmpty else {
                 guard let moment = machine.wakeAt else {

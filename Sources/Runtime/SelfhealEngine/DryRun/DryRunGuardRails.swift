@@ -20,6 +20,7 @@ struct DryRunGuardRails {
     private var ledger = ChangeLedger()
     private let limits: BlastRadiusLimits
     private let freezes: Freezes
+    private let holds: [Hold]
     private let clusters: RunClusters
     private let probes: AdmissionProbes
     /// The fixed current time, so that a node that the dry run would have stopped stays unavailable.
@@ -33,12 +34,18 @@ struct DryRunGuardRails {
         self.limits = watch.touch
         self.admission.nodesElsewhere = Set(configuration.nodes(outside: binding.inventory).map(\.name))
         self.freezes = await store.freezes()
+        self.holds = await store.read { try await HoldStore(store: $0).current() } ?? []
         self.clusters = RunClusters(of: binding)
         self.probes = probes
         self.now = now
         if let window = watch.touch.together?.window {
             self.ledger.add(await store.lastChanges(within: window, before: now))
         }
+    }
+
+    /// The reason that the holds of others would keep the run from starting, or `nil`.
+    var refusalToStart: String? {
+        self.admission.holdRules.refusalToStart(under: self.holds, at: self.now)
     }
 
     /// Checks an action against the guard rails and, unless it is refused, assumes that it was executed.
@@ -51,6 +58,7 @@ struct DryRunGuardRails {
         var evidence = Admission.Evidence(now: self.now, limits: self.limits, observations: observations)
         let homes = self.clusters.homes(changedBy: act, in: self.admission.inventory)
         evidence.freeze = self.freezes.blocking(homes)?.refusal
+        evidence.holds = self.holds
         let refusal = self.admission.admit(&ticket, given: evidence, ledger: &self.ledger)
         self.admission.finish(ticket, wasSent: refusal == nil, at: self.now, ledger: &self.ledger)
         if let refusal {

@@ -18,6 +18,7 @@ final class AdmissionGuard: Sendable {
     private let limits: @Sendable () -> BlastRadiusLimits
     private let freeze: @Sendable (Action) async throws -> Freeze?
     private let connectivityProblem: (@Sendable () async -> String?)?
+    private let holds: @Sendable () -> [Hold]
     private let lease: Lease?
     private let clock: any WallClock
 
@@ -28,6 +29,7 @@ final class AdmissionGuard: Sendable {
         limits: @escaping @Sendable () -> BlastRadiusLimits = { BlastRadiusLimits() },
         freeze: @escaping @Sendable (Action) async throws -> Freeze? = { _ in nil },
         connectivityProblem: (@Sendable () async -> String?)? = nil,
+        holds: @escaping @Sendable () -> [Hold] = { [] },
         lease: Lease? = nil,
         clock: any WallClock = SystemWallClock()
     ) {
@@ -37,6 +39,7 @@ final class AdmissionGuard: Sendable {
         self.limits = limits
         self.freeze = freeze
         self.connectivityProblem = connectivityProblem
+        self.holds = holds
         self.lease = lease
         self.clock = clock
     }
@@ -93,6 +96,7 @@ final class AdmissionGuard: Sendable {
         let connectivityProblem = dependsOnConnectivity ? await self.connectivityProblem?() : nil
         var evidence = Admission.Evidence(now: self.clock.now, limits: self.limits(), observations: observations)
         evidence.connectivityProblem = connectivityProblem
+        evidence.holds = self.holds()
         do {
             let freeze = try await self.freeze(act)
             evidence.freeze = freeze?.refusal

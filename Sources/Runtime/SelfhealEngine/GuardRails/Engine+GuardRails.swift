@@ -25,6 +25,7 @@ extension Engine {
             panicThreshold: watch.panicThreshold,
             after: changes.map(\.act)
         )
+        admission.holdRules = binding.holdRules
         admission.nodesElsewhere = Set(self.configuration.nodes(outside: binding.inventory).map(\.name))
         try await self.completeLedger(for: admission.limits(watch.touch))
         self.ledger.add(changes.lastChanges(in: binding.inventory))
@@ -35,6 +36,7 @@ extension Engine {
             limits: { self.configuration.watch.touch },
             freeze: { try await self.freezes.current().blocking(clusters.homes(changedBy: $0, in: binding.inventory)) },
             connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },
+            holds: { self.holds.known },
             lease: self.lease
         )
     }

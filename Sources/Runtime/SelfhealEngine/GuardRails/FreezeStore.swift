@@ -100,7 +100,7 @@ package final class FreezeStore: Sendable {
             }
             try await self.keep(nil, under: key, by: person)
             return await self.unfrozen([current], remaining: old.all)
-        case .why, .status, .closeProblem, .debug: throw ControlFailure.noDaemon
+        case .why, .status, .closeProblem, .maintenance, .debug: throw ControlFailure.noDaemon
         }
     }
 

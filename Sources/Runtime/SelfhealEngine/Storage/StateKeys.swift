@@ -15,6 +15,8 @@ package enum StateKeys {
     static let freeze = StateKey<StoredFreezes>(json: "freeze")
     /// The freezes of single clusters, by the cluster's home; that of the default cluster has the empty key.
     static let clusterFreezes = StateKey<[String: Freeze]>(json: "cluster freezes")
+    /// The holds of operators and of ended runs.
+    static let holds = StateKey<[Hold]>(json: "holds")
     /// The name under which hosts keep this store's receipts.
     static let receiptFamily = StateKey(text: "receipts family")
 

@@ -38,6 +38,7 @@ package struct StoreLog: RunLog {
     private let audit: AuditTrail?
     private let founding: NewRun?
     private var notices: RunNotices?
+    private var holding: (holds: HoldStore, binding: RunBinding)?
 
     package init(store: any Store, audit: AuditTrail? = nil, founding: NewRun? = nil) {
         self.audit = audit
@@ -49,6 +50,13 @@ package struct StoreLog: RunLog {
     func notifying(_ notices: RunNotices?) -> StoreLog {
         var log = self
         log.notices = notices
+        return log
+    }
+
+    /// Returns a log that also keeps the run's holds.
+    func holding(in holds: HoldStore, for binding: RunBinding) -> StoreLog {
+        var log = self
+        log.holding = (holds, binding)
         return log
     }
 
@@ -69,6 +77,9 @@ package struct StoreLog: RunLog {
         from sequence: Int64,
         update: RunStatus?
     ) async throws {
+        if let (holds, binding) = self.holding {
+            try await holds.follow(events, causing: effects, of: binding)
+        }
         var next = sequence
         var bytes = 0
         var records: [JournalRecord] = []

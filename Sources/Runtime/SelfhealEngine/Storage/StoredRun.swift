@@ -15,6 +15,8 @@ package struct StoredRun: ReachableRun {
     private let store: any Store
     private let audit: AuditTrail?
     private let notices: (@Sendable (RunBinding) -> RunNotices)?
+    /// The engine's holds, if there is an engine.
+    var holds: HoldStore?
 
     /// Creates a run; `audit` and `notices` are needed only to submit events.
     init(id: RunID, store: any Store, audit: AuditTrail? = nil, notices: (@Sendable (RunBinding) -> RunNotices)? = nil)
@@ -72,6 +74,7 @@ package struct StoredRun: ReachableRun {
         var copy = machine
         let effects = try copy.handle(event)
         let log = StoreLog(store: self.store, audit: self.audit).notifying(self.notices?(machine.binding))
+            .holding(in: self.holds ?? HoldStore(store: self.store), for: machine.binding)
         try await log.append(
             [event],
             causing: [effects],

@@ -1,0 +1,110 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import Monitoring
+package import RunStorage
+import RunVocabulary
+package import SelfhealConfiguration
+import Synchronization
+import SystemIO
+
+/// Keeps Alertmanager's silences up to date, without ever delaying a run.
+package final class SilenceKeeper: Sendable {
+    private struct State {
+        var task: Task<Void, Never>?
+        /// The retries that are left for the last change.
+        var pauses: ArraySlice<Duration> = []
+        var failure: String?
+    }
+
+    /// The pauses between the attempts after a change; further attempts wait for the next renewal.
+    private static let retryPauses: [Duration] = [.seconds(1), .seconds(4), .seconds(15), .seconds(40)]
+    /// The key under which all attempts take turns.
+    private static let turn: RunID = "silences"
+
+    private let holds: HoldStore
+    private let store: any Store
+    private let state = Mutex(State())
+    private let turns = RunTurns()
+    /// The changes that arrive during an attempt share the next one.
+    private let wakeUps = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    package init(_ holds: HoldStore, of store: any Store) {
+        self.holds = holds
+        self.store = store
+    }
+
+    /// The reason that the last attempt failed, or `nil`.
+    package var failure: String? {
+        self.state.withLock { $0.failure }
+    }
+
+    /// Makes one attempt now, and returns the reason if it fails.
+    @discardableResult
+    package func update(under configuration: SelfhealConfiguration) async -> String? {
+        await self.turns.takingTurn(in: Self.turn) {
+            let failure = await self.attempt(under: configuration).map {
+                "the silences in Alertmanager do not match the holds: \($0)"
+            }
+            self.state.withLock { $0.failure = failure }
+            return failure
+        }
+    }
+
+    /// Updates the silences in the background: now, after a failure, and whenever they need renewal.
+    func keep(under configuration: @escaping @Sendable () -> SelfhealConfiguration?) {
+        guard configuration()?.alertmanager != nil else {
+            return self.state.withLock { $0.failure = nil }
+        }
+        self.state.withLock { state in
+            state.pauses = Self.retryPauses[...]
+            state.task = state.task ?? Task { await self.work(under: configuration) }
+        }
+        self.wakeUps.continuation.yield()
+    }
+
+    /// Ends the background work, after a last attempt if one is due.
+    func stop() async {
+        self.wakeUps.continuation.finish()
+        await self.state.withLock { $0.task }?.value
+    }
+
+    private func work(under configuration: @Sendable () -> SelfhealConfiguration?) async {
+        var timer: Task<Void, any Error>?
+        for await _ in self.wakeUps.stream {
+            timer?.cancel()
+            guard let current = configuration() else {
+                break
+            }
+            let hasFailed = await self.update(under: current) != nil
+            let pause = hasFailed ? self.state.withLock { $0.pauses.popFirst() } : nil
+            timer = Task { [wakeUps = self.wakeUps.continuation] in
+                try await Task.sleep(for: pause ?? AlertmanagerSilences.renewal.duration, clock: .continuous)
+                wakeUps.yield()
+            }
+        }
+        timer?.cancel()
+    }
+
+    private func attempt(under configuration: SelfhealConfiguration) async -> String? {
+        guard let settings = configuration.alertmanager else {
+            return nil
+        }
+        let transfer = CurlTransfer()
+        var failure: String?
+        do {
+            let author = "selfheal \(try await StoredIncarnations.family(of: self.store))"
+            try await AlertmanagerSilences(settings: settings, author: author, transfer: transfer)
+                .update(
+                    to: try await self.holds.current(),
+                    in: configuration.spanningInventory,
+                    at: SystemWallClock().now
+                )
+        } catch {
+            failure = (error as? AlertmanagerSilences.Failure)?.text ?? EngineError(describing: error).message
+        }
+        await transfer.shutdown()
+        return failure
+    }
+}

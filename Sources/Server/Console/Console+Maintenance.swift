@@ -1,0 +1,43 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import HTTPService
+import RunVocabulary
+
+/// Starts and ends maintenance from the overview.
+extension Console {
+    static func fields(of hold: HoldEntry) -> Fields {
+        [
+            "text": hold.text.printable, "nodes": hold.nodes.joined(separator: " "), "runbook": hold.runbook,
+            "cluster": hold.cluster, "run": hold.run, "since": Fields.time(hold.since), "isEndable": hold.isEndable,
+            "tone": hold.state == "lapsed" ? "bad" : "busy",
+        ]
+    }
+
+    func startMaintenance(_ visit: Visit) async throws -> HTTPAnswer {
+        let start = MaintenanceStart(
+            try Self.subject(of: visit.form),
+            duration: try visit.form.required("for"),
+            reason: try visit.form.required("reason")
+        )
+        _ = try await self.control.perform(.maintenance(.start(start)), as: visit.principal)
+        return visit.redirect(to: "")
+    }
+
+    func endMaintenance(_ visit: Visit) async throws -> HTTPAnswer {
+        _ = try await self.control.perform(.maintenance(.end(try Self.subject(of: visit.form))), as: visit.principal)
+        return visit.redirect(to: "")
+    }
+
+    /// Reads a form whose field `nodes` has names, or labels as `KEY=VALUE`.
+    private static func subject(of form: Form) throws(ControlFailure) -> MaintenanceEnd {
+        let words = (form["nodes"] ?? "").split { $0.isWhitespace || $0 == "," }.map(String.init)
+        return MaintenanceEnd(
+            nodes: words.filter { !$0.contains("=") },
+            labels: try MaintenanceEnd.labels(words.filter { $0.contains("=") }),
+            runbook: form["runbook"],
+            cluster: form["cluster"]
+        )
+    }
+}
