@@ -58,20 +58,21 @@ import Testing
         defer { frozen.signal(SIGKILL) }
         try await frozen.says(".three.web1.1.")
         try FileManager.default.removeItem(atPath: holds[1])
-        let blocked = try await frozen.end()
-        let unsent = blocked.complaint.split(separator: "\n").filter {
-            $0.contains(": not sent") && $0.contains("/note ")
-        }
-        #expect(!unsent.isEmpty && unsent.allSatisfy { $0.contains("four") && $0.contains("frozen") }, "\(blocked)")
+        try await frozen.says("paused: the run was restored from a backup")
+        let run = try await Self.id(ofRunIn: project)
+        try await project.output("resume", run)
+        try await frozen.says("paused: frozen by")
+        frozen.signal(SIGKILL)
+        _ = try await frozen.end()
         #expect(host.ledger == ["one", "two", "three"])
 
         try await project.output("restore", backup)
         try await project.output("unfreeze")
-        let thawed = try Running(project.arguments(["resume"]))
+        let thawed = try Running(project.arguments(["resume", run]))
         defer { thawed.signal(SIGKILL) }
         try await thawed.says("may be on another machine")
         #expect(host.ledger == ["one", "two", "three", "four"])
-        try await project.output("settle", Self.id(ofRunIn: project), "five", "--not-happened", "--reason", "checked")
+        try await project.output("settle", run, "five", "--not-happened", "--reason", "checked")
         #expect(try await thawed.end().status == 0)
 
         // The hosts refuse the store that was lost.

@@ -19,6 +19,7 @@ struct SteeringTests {
                     #"cd "${0%/*}"; echo "$1" >>ledger; while [ -e "$1.wait" ]; do sleep 0.05; done; [ ! -e "$1.fail" ]"#,
                 "selfheal.yaml": """
                 cluster: { name: demo }
+                people: [{ name: ada, unix_user: \(NSUserName()) }]
                 notifications: { channels: { oncall: { kind: file, path: notices } } }
                 watch: { channels: [oncall] }
                 """,
@@ -91,7 +92,7 @@ struct SteeringTests {
         #expect(bare.status == 1 && bare.complaint.contains("looking") && site.ledger == "a b", "\(bare)")
         let named = try await site.project.run("resume", id)
         #expect(named.status == 0 && site.ledger == "a b c", "\(named)")
-        let audit = try await site.project.run("audit", "list").output
+        let audit = try await site.project.run("audit", "export").output
         #expect(audit.contains("run.paused") && audit.contains("run.continued"), "\(audit)")
     }
 

@@ -88,8 +88,7 @@ import Testing
     @Test func `a freeze defers a command without failing it, and only its end continues the run`() throws {
         var run = try Transcript(runbook(Self.stop))
         try run.start()
-        var report = CommandReport(.notSent(reason: "frozen by lin: change"))
-        report.isDeferred = true
+        let report = CommandReport(deferredBy: .freeze, reason: "frozen by lin: change")
         let event = RunEvent.ended(try run.begin().effect, report, at: run.now)
         #expect(try RunEvent(event.record) == event)
         try run.send(event)

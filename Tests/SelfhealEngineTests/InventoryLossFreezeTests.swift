@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Monitoring
 import RunPlan
 import RunVocabulary
@@ -32,6 +33,27 @@ import Testing
         try second.reconfigure(configuration)
         #expect(try await second.compareNodes()?.because.hasPrefix("2 of") == true)
         #expect(try await second.activeFreezes().all.count == 2)
+        await second.close()
+    }
+
+    @Test func `an operator can freeze beside the daemon, which lifts only its own freeze`() async throws {
+        let fixture = Fixture()
+        var configuration = fixture.configuration
+        configuration.inventory.nodes = (1...3).map { Node(name: NodeName("n\($0)"), host: "n\($0)", roles: []) }
+        let first = try Engine.open(configuration)
+        _ = try await first.compareNodes()
+        configuration.inventory.nodes = []
+        try first.reconfigure(configuration)
+        let own = try #require(try await first.compareNodes())
+        _ = try await first.changeFreezes(.freeze(because: "manual repair"), by: "ada")
+        await first.close()
+
+        let second = try Engine.open(configuration)
+        #expect(try await second.activeFreezes().all.map(\.pausesRuns) == [true, false])
+        try await second.endTakeover(own)
+        #expect(try await second.activeFreezes().all.map(\.by) == ["ada"])
+        _ = try await second.changeFreezes(.unfreeze, by: "ada")
+        #expect(try await second.freeze() == nil)
         await second.close()
     }
 }

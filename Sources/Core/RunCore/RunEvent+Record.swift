@@ -293,8 +293,8 @@ extension CommandReport {
         if self.isOutputCut {
             writer.field("cut", true)
         }
-        if self.isDeferred {
-            writer.field("deferred", true)
+        if let cause = self.deferredBy {
+            writer.field("deferred_by", cause.rawValue)
         }
         if self.hasHostRebooted {
             writer.field("rebooted", true)
@@ -326,7 +326,7 @@ extension CommandReport {
             headers: reader.body["headers"]?.arrayValue?.compactMap(\.stringValue)
         )
         self.hasHostRebooted = reader.body["rebooted"]?.boolValue ?? false
-        self.isDeferred = reader.body["deferred"]?.boolValue ?? false
+        self.deferredBy = reader.optionalText("deferred_by").flatMap(Pause.Cause.init)
     }
 }
 

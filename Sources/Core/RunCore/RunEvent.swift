@@ -99,8 +99,8 @@ package struct CommandReport: Hashable, Sendable {
     package var headers: [String]?
     /// Whether the host has rebooted since the command was sent, which has ended all its processes.
     package var hasHostRebooted = false
-    /// Whether a freeze that pauses runs kept it from being sent, so that it is decided again after the freeze.
-    package var isDeferred = false
+    /// The cause of the pause that kept it from being sent, after which it is decided again; `nil` if there is none.
+    package var deferredBy: Pause.Cause?
     /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
     ///
     /// It is never journaled.
@@ -210,6 +210,16 @@ package struct Delivery: Hashable, Sendable {
 }
 
 extension CommandReport {
+    /// Creates the report of a command that is not sent, and pauses its run.
+    package init(deferredBy cause: Pause.Cause, reason: String) {
+        self.init(.notSent(reason: reason))
+        self.deferredBy = cause
+    }
+
+    package var isDeferred: Bool {
+        self.deferredBy != nil
+    }
+
     /// Whether the command did not run and never will.
     package var wasNeverSent: Bool {
         if case .notSent = self.ending { true } else { false }

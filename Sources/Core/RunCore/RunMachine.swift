@@ -101,10 +101,7 @@ package struct RunMachine: Hashable, Sendable {
             self.cancel(by: person, because: because, undoing: true)
         case (.running, .pauseRequested(let pause, _)):
             self.context.add(pause)
-        case (.running, .continued):
-            if !self.context.isPaused {
-                self.context.note(.ignored(.notWaitedFor("the run is not paused")))
-            }
+        case (.running, .continued): break
         case (.running, .triggerCleared):
             // The runbook decides whether this matters. Only a pause reacts at once.
             self.context.isTriggerResolved = true

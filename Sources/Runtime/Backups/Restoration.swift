@@ -65,7 +65,7 @@ package struct Restoration: Sendable {
             try StoreFile.raiseTerm(in: work.path, to: HistoryLoss.term(after: known))
             let reason = "the store was restored from a backup of \(CalendarText.utc(archive.manifest.createdAt))"
             let store = try SQLiteStore.open(directory: work.path, mode: .engine)
-            try await HistoryLoss.pauseRuns(in: store, reason: reason)
+
             let runs = try await HistoryLoss.record(in: store, reason: reason)
             let alerts = try await HistoryLoss.dropPendingTriggers(in: store, reason: reason)
             await store.close()

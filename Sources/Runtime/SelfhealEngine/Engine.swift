@@ -401,7 +401,8 @@ package final class Engine: Sendable {
         let guardRails = try await self.guardRails(
             for: binding,
             clusters,
-            after: isFresh ? [] : self.store.events(of: run)
+            after: isFresh ? [] : self.store.events(of: run),
+            isRestored: isFresh ? false : self.store.awaitsResume(run)
         )
         let requests = CurlRequestRunner(
             transfer: self.transfer,
@@ -477,7 +478,7 @@ package final class Engine: Sendable {
             stored.holds = self.holds
             return WaitingRun(stored: stored, engine: self)
         }
-        return DrivenRun(handle: handle, locks: self.locks, monitor: self.monitor(scope))
+        return DrivenRun(handle: handle, store: self.store, locks: self.locks, monitor: self.monitor(scope))
     }
 }
 

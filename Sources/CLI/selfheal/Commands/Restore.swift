@@ -14,8 +14,8 @@ struct Restore: AsyncParsableCommand {
         discussion: """
             Stop the daemon first, and run this as the store's owner. An old SQLite database is kept, and a \
             PostgreSQL database must be empty. The restored store is \
-            frozen. Its unfinished runs are paused until 'selfheal resume RUN', and then take the results of the \
-            commands that ran since from the hosts' receipts.
+            frozen. Its unfinished runs take the results of the commands that ran since from the hosts' receipts, \
+            and change nothing until 'selfheal resume RUN'.
             """
     )
 
@@ -75,7 +75,8 @@ struct Restore: AsyncParsableCommand {
             "The store is frozen, and tokens that were revoked after the backup are valid again.",
             "Start the daemon, check 'selfheal runs' and the cluster, then run 'selfheal unfreeze'.",
             result.unfinishedRuns.isEmpty
-                ? nil : "The unfinished runs are paused. Continue each with 'selfheal resume RUN', or cancel it.",
+                ? nil
+                : "The unfinished runs pause before their next change. Continue each with 'selfheal resume RUN', or cancel it.",
         ]
         return lines.compactMap { $0 }
     }

@@ -124,8 +124,13 @@ struct LiveSession {
     /// Ends the pause of a run that the user has named, and exits if the run is paused and was not named.
     func unpause(_ run: RunID, isNamed: Bool, skipping: Bool) async throws {
         // A journal that cannot be read is reported when the run is driven.
-        let pause = (try? await self.engine.reach(run).machine())?.pause
-        guard skipping || pause?.isOnlyFrozen == false else {
+        guard let machine = try? await self.engine.reach(run).machine(), machine.outcome == nil else {
+            return
+        }
+        let pause = machine.pause
+        let isRestored = isNamed ? (try? await self.engine.store.awaitsResume(run)) ?? false : false
+        let hasStarted = (try? await self.engine.start(of: run)) != nil
+        guard skipping || isRestored && hasStarted || pause?.isOnlyFrozen == false else {
             return
         }
         let refusal = "run \(run) is paused: \(pause?.text ?? ""). \(pause?.remedy(for: run) ?? "")"

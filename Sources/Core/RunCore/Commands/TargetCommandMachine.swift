@@ -387,7 +387,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             if !self.mayHaveRun {
                 context.leaveAlone(self.target, by: step)
             }
-            context.add(Pause(.freeze, reason: reason))
+            context.add(Pause(report.deferredBy ?? .freeze, reason: reason))
             self.move(to: .paused(asking: nil), step, &context)
         case .notSent(let reason) where self.isInquiring && !self.isStopping:
             self.resend(reason, step, &context)

@@ -4,6 +4,7 @@
 import ControlAPI
 import RunCore
 import RunPlan
+import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
@@ -32,11 +33,17 @@ extension ReachableRun {
         in configuration: SelfhealConfiguration
     ) async throws -> ControlResult {
         var machine = try await self.unendedMachine()
+        // A restored run can be continued before it has reached the command at which it would pause.
+        let isRestored = try await self.store.awaitsResume(self.id) && !skipping
+        if isRestored, machine.pause == nil {
+            try await self.require { .continued(Continuation(.resume, by: principal.name), at: $0) }
+            return .continued(self.id, waitingFor: nil)
+        }
         guard let report = machine.pause else {
             let state = machine.openGates.isEmpty ? "" : "; it is waiting for an answer, see 'selfheal show \(self.id)'"
             throw ControlFailure(.conflict, "run \(self.id) is not paused\(state)")
         }
-        guard !report.isOnlyFrozen else {
+        guard !report.isOnlyFrozen || isRestored else {
             throw ControlFailure(
                 .conflict,
                 "run \(self.id) is paused by a freeze, and continues after 'selfheal unfreeze': \(report.text)"

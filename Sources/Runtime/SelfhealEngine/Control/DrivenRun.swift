@@ -3,11 +3,13 @@
 
 import RunCore
 import RunExecutor
+import RunStorage
 import RunVocabulary
 
 /// A run that this engine drives.
 struct DrivenRun: ReachableRun {
     let handle: RunDriver.Handle
+    let store: any Store
     let locks: LockManager
     let monitor: (any AttachedMonitor)?
 

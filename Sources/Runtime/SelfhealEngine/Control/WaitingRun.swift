@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunCore
+import RunStorage
 package import RunVocabulary
 
 /// A stored run that its engine may resume at any moment.
@@ -13,6 +14,10 @@ struct WaitingRun: ReachableRun {
 
     let stored: StoredRun
     let engine: Engine
+
+    var store: any Store {
+        self.stored.store
+    }
 
     var id: RunID {
         self.stored.id

@@ -19,6 +19,8 @@ final class AdmissionGuard: Sendable {
     private let freeze: @Sendable (Action) async throws -> Freeze?
     private let connectivityProblem: (@Sendable () async -> String?)?
     private let holds: @Sendable () -> [Hold]
+    /// Returns whether the run comes from a backup and no operator has continued it yet.
+    private let awaitsResume: @Sendable () async -> Bool
     private let lease: Lease?
     private let clock: any WallClock
 
@@ -30,6 +32,7 @@ final class AdmissionGuard: Sendable {
         freeze: @escaping @Sendable (Action) async throws -> Freeze? = { _ in nil },
         connectivityProblem: (@Sendable () async -> String?)? = nil,
         holds: @escaping @Sendable () -> [Hold] = { [] },
+        awaitsResume: @escaping @Sendable () async -> Bool = { false },
         lease: Lease? = nil,
         clock: any WallClock = SystemWallClock()
     ) {
@@ -40,6 +43,7 @@ final class AdmissionGuard: Sendable {
         self.freeze = freeze
         self.connectivityProblem = connectivityProblem
         self.holds = holds
+        self.awaitsResume = awaitsResume
         self.lease = lease
         self.clock = clock
     }
@@ -48,6 +52,12 @@ final class AdmissionGuard: Sendable {
     func send(_ act: Action, by body: () async -> CommandReport) async -> CommandReport {
         guard act.effectClass.isMutating else {
             return await body()
+        }
+        guard await !self.awaitsResume() else {
+            return CommandReport(
+                deferredBy: .restore,
+                reason: "the run was restored from a backup, and may have been cancelled since"
+            )
         }
         var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
         let (evidence, freeze) = await self.evidence(for: act)
@@ -67,9 +77,7 @@ final class AdmissionGuard: Sendable {
         guard let blocking, blocking.pausesRuns else {
             return report
         }
-        var deferred = CommandReport(.notSent(reason: blocking.text))
-        deferred.isDeferred = true
-        return deferred
+        return CommandReport(deferredBy: .freeze, reason: blocking.text)
     }
 
     /// Counts an action that was already sent as a change, while `body` finds its result.

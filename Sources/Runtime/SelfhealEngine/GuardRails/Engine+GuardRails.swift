@@ -15,7 +15,8 @@ extension Engine {
     func guardRails(
         for binding: RunBinding,
         _ clusters: RunClusters,
-        after history: [RunEvent]
+        after history: [RunEvent],
+        isRestored: Bool
     ) async throws -> AdmissionGuard {
         let watch = self.configuration.watch
         let changes = binding.changes(in: history)
@@ -37,6 +38,8 @@ extension Engine {
             freeze: { try await self.freezes.current().blocking(clusters.homes(changedBy: $0, in: binding.inventory)) },
             connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },
             holds: { self.holds.known },
+            // If the journal cannot be read, the run waits.
+            awaitsResume: { isRestored ? (try? await self.store.awaitsResume(binding.run)) ?? true : false },
             lease: self.lease
         )
     }

@@ -7,9 +7,8 @@ import Monitoring
 import Outbox
 import RunCore
 import RunPlan
-import RunPorts
 package import RunStorage
-import RunVocabulary
+package import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
 
@@ -21,10 +20,13 @@ package struct HistoryLoss: Hashable, Sendable, Codable {
     let records: Int64
     /// Whether a host without a command's receipt proves that the command never ran.
     let trustsMissingReceipts: Bool
+    /// Whether the store comes from a backup, so that the run changes nothing until an operator continues it by name.
+    var isRestore: Bool?
 
     private enum CodingKeys: String, CodingKey {
         case records = "records"
         case trustsMissingReceipts = "trustsMissingReceipts"
+        case isRestore = "isRestore"
     }
 
     /// The least step from the last known term, which is more than the lost history can have used.
@@ -35,7 +37,7 @@ package struct HistoryLoss: Hashable, Sendable, Codable {
         max(known + self.termStep, UInt64(clamping: SystemWallClock().now.milliseconds))
     }
 
-    /// Marks each unfinished run and freezes everything, in a store that no engine uses.
+    /// Marks each unfinished run and freezes everything, in a restored store that no engine uses.
     ///
     /// The caller must have raised the term. The call may be repeated after a crash.
     ///
@@ -43,23 +45,30 @@ package struct HistoryLoss: Hashable, Sendable, Codable {
     @discardableResult
     package static func record(in store: any Store, reason: String) async throws -> [RunSummary] {
         // The records are not encrypted, because the machine may have no configuration yet.
-        try await self.record(in: store, of: SelfhealConfiguration(), reason: reason)
+        try await self.record(in: store, of: SelfhealConfiguration(), reason: reason, isRestore: true)
     }
 
     @discardableResult
     static func record(
         in store: any Store,
         of configuration: SelfhealConfiguration,
-        reason: String
+        reason: String,
+        isRestore: Bool = false
     ) async throws -> [RunSummary] {
         let audit = try AuditTrail(store: store, configuration: configuration)
-        return try await self.record(audit, FreezeStore(store: store, audit: audit), reason: reason)
+        return try await self.record(
+            audit,
+            FreezeStore(store: store, audit: audit),
+            reason: reason,
+            isRestore: isRestore
+        )
     }
 
     fileprivate static func record(
         _ audit: AuditTrail,
         _ freezes: FreezeStore,
         reason: String,
+        isRestore: Bool = false,
         outbox: OutboxChanges = OutboxChanges()
     ) async throws -> [RunSummary] {
         let (store, now) = (audit.store, audit.now)
@@ -73,7 +82,9 @@ package struct HistoryLoss: Hashable, Sendable, Codable {
             let key = StateKeys.historyLoss(ofRun: run.id)
             let earlier = try await store.value(for: key)?.trustsMissingReceipts ?? true
             let isRecent = now.milliseconds - run.updatedAt < ReceiptCommandRunner.proofLifetime.count
-            let loss = HistoryLoss(records: run.recordCount, trustsMissingReceipts: earlier && hasFamily && isRecent)
+            var loss = HistoryLoss(records: run.recordCount, trustsMissingReceipts: earlier && hasFamily && isRecent)
+            let wasWaiting = (try? await store.awaitsResume(RunID(run.id))) ?? true
+            loss.isRestore = isRestore || wasWaiting ? true : nil
             try await store.set(key, to: loss)
             // This may be another machine. A marked run never trusts a missing local receipt, so it can use new ones.
             try await store.set(StateKeys.incarnation(of: RunID(run.id), at: ReceiptCommandRunner.localPlace), to: nil)
@@ -81,29 +92,6 @@ package struct HistoryLoss: Hashable, Sendable, Codable {
         let event = AuditEvent(.historyLost, at: now, ["reason": reason, "unfinished_runs": "\(runs.count)"])
         try await store.appendAudit(try audit.rows([event]), with: nil, outbox: outbox)
         return runs
-    }
-
-    /// Pauses the unfinished runs of a restored store, because the backup may lack their cancellation.
-    ///
-    /// A run that had not started cannot be paused, and is refused.
-    package static func pauseRuns(in store: any Store, reason: String) async throws {
-        let audit = try AuditTrail(store: store, configuration: SelfhealConfiguration())
-        for run in try await store.runs(.unfinished) {
-            let (id, now) = (RunID(run.id), SystemWallClock().now)
-            guard run.recordCount > 0 else {
-                let refusal = RunEvent.refused(reason: "\(reason), in which the run had not started", at: now)
-                let status = RunStatus(state: .ended, outcome: .failed, at: now)
-                try await StoreLog(store: store, audit: audit).append([refusal], to: id, from: 1, update: status)
-                continue
-            }
-            do {
-                _ = try await StoredRun(id: id, store: store, audit: audit).submit {
-                    .pauseRequested(Pause(.restore, reason: reason), at: $0)
-                }
-            } catch  where error.indicatesCorruption {
-                // It cannot continue anyway, which is reported when it is driven.
-            }
-        }
     }
 
     /// Drops the waiting alerts and the missed cron occurrences, because the lost history may have started their runs.
@@ -132,5 +120,22 @@ extension Engine {
         let changes = OutboxChanges(added: self.configuration.noticeRoutes.rows(of: notice, at: self.clock.now))
         _ = try await HistoryLoss.record(self.auditTrail, self.freezes, reason: reason, outbox: changes)
         self.outbox.didStore(changes)
+    }
+}
+
+extension Store {
+    /// Returns whether a run comes from a backup, and no operator has continued or cancelled it since.
+    package func awaitsResume(_ run: RunID) async throws -> Bool {
+        guard let loss = try await self.value(for: StateKeys.historyLoss(ofRun: run.text)), loss.isRestore == true
+        else {
+            return false
+        }
+        return try await !self.events(of: run, after: Int(loss.records)).contains { event in
+            switch event {
+            case .continued(let continuation, _): continuation.kind != .unfreeze
+            case .cancelRequested, .undoRequested: true
+            default: false
+            }
+        }
     }
 }

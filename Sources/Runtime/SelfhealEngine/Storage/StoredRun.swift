@@ -4,7 +4,7 @@
 package import RunCore
 import RunPlan
 import RunPorts
-import RunStorage
+package import RunStorage
 package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
@@ -12,7 +12,7 @@ import SystemIO
 /// A run that no engine is driving, whose machine is rebuilt from its journal.
 package struct StoredRun: ReachableRun {
     package let id: RunID
-    private let store: any Store
+    package let store: any Store
     private let audit: AuditTrail?
     private let notices: (@Sendable (RunBinding) -> RunNotices)?
     /// The engine's holds, if there is an engine.

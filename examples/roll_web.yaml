@@ -1,0 +1,32 @@
+# Restarts the web servers behind HAProxy one at a time. If a restart fails, fix that server and run `selfheal retry RUN`.
+runbook: roll_web
+title: Restart the web servers one at a time
+parameters:
+  socket: { type: string, default: /run/haproxy/admin.sock }
+targets:
+  web: { role: web }
+  balancer: { role: balancer }
+steps:
+  - id: each
+    for_each: { as: server, in: web }
+    steps:
+      - id: drain
+        run:
+          targets: balancer
+          script: echo "set server web/$SERVER state drain" | socat - "UNIX-CONNECT:$SOCKET"
+          env: { SERVER: "${{ server.name }}", SOCKET: "${{ parameters.socket }}" }
+          effect: changes
+        cleanup:
+          run:
+            script: echo "set server web/$SERVER state ready" | socat - "UNIX-CONNECT:$SOCKET"
+            env: { SERVER: "${{ server.name }}", SOCKET: "${{ parameters.socket }}" }
+            effect: changes
+          # A server that has not come back stays drained, and the run says so.
+          require: server.serving
+      - id: restart
+        run: { targets: "[server]", service: web, do: restart }
+        timeout: 2m
+        verify: { http: { port: main, path: / }, expect: result.status == 200, every: 1s }
+on_failure:
+  - id: page
+    notify: { channels: [oncall], severity: critical, message: "The rolling restart has stopped: ${{ run.reason }}" }
