@@ -48,6 +48,7 @@ import Testing
         #expect(
             try failed.retryPlan().work.finished == ["each[zk1]"] && failed.retryPlan().iterationsLeft == ["each[zk3]"]
         )
+        #expect(try failed.retryPlan().lastStep == "restart" && failed.retryPlan(from: "each").work.commands.isEmpty)
         var second = try failed.retry()
         #expect(try second.drain(failing: "undrain on zk2") == ["restart on zk2", "undrain on zk2"])
         var third = try second.retry()
@@ -158,6 +159,7 @@ import Testing
         var unattended = try Self.wipeFailed().retry(isUnattended: true)
         try unattended.observed(["b1": facts])
         #expect(unattended.acts.isEmpty && unattended.finish?.outcome == .failed)
+        #expect(unattended.machine.leftovers.text == "b1 may still be down (by 'stop' of the earlier run)")
         #expect(try unattended.retryPlan().work.commands.map(\.state) == [.mustHold, .done])
     }
 

@@ -81,8 +81,9 @@ extension Action {
         case .arguments(let words): return words.map(ShellWords.quote).joined(separator: " ") + place
         case .request: return self.summary + place
         case .script(let text, let environment):
-            let variables = environment.map { "\($0.name)=\(ShellWords.quote($0.value)) " }.joined()
-            return "a script\(place): \(variables)\(text.split(whereSeparator: \.isNewline).joined(separator: " ⏎ "))"
+            let variables = environment.map { "\($0.name)=\(ShellWords.quote($0.value))" }.joined(separator: " ")
+            return
+                "a script\(place)\(variables.isEmpty ? "" : " with \(variables)"): \(text.split(whereSeparator: \.isNewline).joined(separator: " ⏎ "))"
         }
     }
 }

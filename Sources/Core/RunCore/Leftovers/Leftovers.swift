@@ -46,7 +46,7 @@ extension RunContext {
     func leftovers(after outcome: RunOutcome?) -> Leftovers {
         let notUndone = (self.work?.value.skippedUndos ?? []) + self.undoable.map(\.key)
         return Leftovers(
-            stopped: self.stopped.all,
+            stopped: self.stopped.all + (outcome?.isEarly == true ? self.inheritedStops : []),
             notUndone: outcome?.isEarly ?? true ? notUndone : [],
             cleanup: self.undoneCleanup
         )

@@ -14,6 +14,8 @@ package struct StoppedNode: Hashable, Sendable {
         case startFailed
         /// It was started, but the step's `verify` did not pass.
         case startUnverified
+        /// The run that this one retries stopped it, and this one did not get as far.
+        case inherited
     }
 
     package let node: NodeName
@@ -31,6 +33,7 @@ package struct StoppedNode: Hashable, Sendable {
         case (.uncertain, _): return "\(subject) may be down (\(step) did not succeed)"
         case (.startFailed, _): return "\(subject) is stopped (by \(step)), and its start did not succeed"
         case (.startUnverified, _): return "\(subject) was started, but was not seen to be up"
+        case (.inherited, _): return "\(subject) may still be down (by \(step) of the earlier run)"
         case (.stopped, .fences): return "\(subject) is fenced (by \(step))"
         case (.stopped, .wipes): return "\(subject) was wiped (by \(step)) and not started"
         case (.stopped, _): return "\(subject) is stopped (by \(step))"
@@ -111,6 +114,26 @@ extension RunContext {
                 }
             }
         }
+    }
+
+    /// The nodes that the earlier run left stopped, and to which this retry has done nothing.
+    var inheritedStops: [StoppedNode] {
+        guard let work = self.work?.value else {
+            return []
+        }
+        let handled = Set(work.entries.filter(\.command.effect.isMutating).map(\.command.target))
+        return (work.earlier?.commands ?? []).filter { $0.state == .mustHold && !handled.contains($0.target) }
+            .compactMap { command in
+                command.target.map {
+                    StoppedNode(
+                        node: $0,
+                        step: StepKey(command.place),
+                        effect: command.effect,
+                        service: nil,
+                        state: .inherited
+                    )
+                }
+            }
     }
 
     /// Forgets the nodes that a successful run has no reason to think are down.

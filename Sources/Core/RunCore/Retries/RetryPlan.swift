@@ -48,8 +48,12 @@ package struct RetryPlan: Sendable {
         self.log = log
         self.work = EarlierWork(run: binding.run)
         self.reachedSteps = times.sorted { $0.value < $1.value }.map(\.key)
-        let failed = StepKey(machine.knowledge.failedStep).stepName
-        self.lastStep = times[failed] == nil ? self.reachedSteps.last : failed
+        // A loop or a call has failed at the last step inside it.
+        let failed = log.place(of: StepKey(machine.knowledge.failedStep))
+        let inside = entered.filter {
+            $0.key == failed || $0.key.hasPrefix(failed + "[") || $0.key.hasPrefix(failed + "/")
+        }
+        self.lastStep = inside.max { $0.value < $1.value }.map { StepKey($0.key).stepName } ?? self.reachedSteps.last
 
         // The last step did not complete, so continuing there repeats nothing.
         let cutoff = first.flatMap { $0 == self.lastStep ? nil : times[$0] }
