@@ -11,7 +11,9 @@ struct RollingRetryTests {
     private static let servers = ["web1", "web2", "web3"]
 
     private static func write(nginx name: String, port: UInt16, isBroken: Bool = false, on host: ServiceHost) throws {
-        let paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map { "\($0)_temp_path \(host.directory)/\($0);" }
+        let paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map {
+            "\($0)_temp_path \(host.directory)/\($0);"
+        }
         let text = """
             daemon off; master_process off; pid \(host.directory)/\(name).nginx; error_log stderr;
             events {}
@@ -26,8 +28,12 @@ struct RollingRetryTests {
 
     /// Returns the servers that HAProxy does not have in the state `ready`.
     private static func drained(on host: ServiceHost) async throws -> [String] {
-        let state = try await self.output(of: "echo 'show servers state web' | socat - UNIX-CONNECT:\(host.directory)/admin")
-        let rows = state.split(separator: "\n").map { $0.split(separator: " ") }.filter { $0.count > 6 && $0[1] == "web" }
+        let state = try await self.output(
+            of: "echo 'show servers state web' | socat - UNIX-CONNECT:\(host.directory)/admin"
+        )
+        let rows = state.split(separator: "\n").map { $0.split(separator: " ") }.filter {
+            $0.count > 6 && $0[1] == "web"
+        }
         try #require(rows.count == 3, "\(state)")
         return rows.filter { $0[6] != "0" }.map { String($0[3]) }
     }
@@ -37,7 +43,12 @@ struct RollingRetryTests {
         let directory = host.directory
         for (name, port) in zip(self.servers, ports) {
             try self.write(nginx: name, port: port, on: host)
-            try host.add(name, role: "web", port: port, command: ["/usr/sbin/nginx", "-e", "stderr", "-c", "\(directory)/\(name).conf"])
+            try host.add(
+                name,
+                role: "web",
+                port: port,
+                command: ["/usr/sbin/nginx", "-e", "stderr", "-c", "\(directory)/\(name).conf"]
+            )
         }
         let backend = zip(self.servers, ports).map { "  server \($0) 127.0.0.1:\($1)\n" }.joined()
         let balancer = """
@@ -56,7 +67,8 @@ struct RollingRetryTests {
         let file = try Selfheal.write(balancer, "haproxy.cfg", in: directory)
         try host.add("lb", role: "balancer", port: ports[3], command: ["/usr/sbin/haproxy", "-db", "-f", file])
         // As under systemd, a restart fails if the configuration is invalid. It also waits while the file `hold` exists.
-        let checks = "\nwhile [ -e hold ]; do sleep 0.05; done\n[ \"$1\" != restart ] || /usr/sbin/nginx -e stderr -qt -c \"$PWD/$2.conf\"\n"
+        let checks =
+            "\nwhile [ -e hold ]; do sleep 0.05; done\n[ \"$1\" != restart ] || /usr/sbin/nginx -e stderr -qt -c \"$PWD/$2.conf\"\n"
         _ = try Selfheal.write(host.text(of: "service") + checks, "service", in: directory)
         try host.configure(
             """
@@ -70,11 +82,15 @@ struct RollingRetryTests {
 
     /// Returns the names of the servers that answer six requests to the load balancer.
     private static func answers(at port: UInt16) async throws -> [String] {
-        let text = try await self.output(of: "for n in 1 2 3 4 5 6; do curl -fs --noproxy '*' -m 9 127.0.0.1:\(port); echo; done")
+        let text = try await self.output(
+            of: "for n in 1 2 3 4 5 6; do curl -fs --noproxy '*' -m 9 127.0.0.1:\(port); echo; done"
+        )
         return Set(text.split(separator: "\n", omittingEmptySubsequences: false).dropLast().map(String.init)).sorted()
     }
 
-    @Test func `a rolling restart that failed on the second server is finished by a retry, across a pause and a crash`() async throws {
+    @Test func `a rolling restart that failed on the second server is finished by a retry, across a pause and a crash`()
+        async throws
+    {
         let (host, reserved) = (try await ServiceHost(), try (0..<4).map { _ in try ClosedPort() })
         defer { withExtendedLifetime(reserved) { host.stop() } }
         let (project, ports) = (host.project, reserved.map(\.port))
@@ -88,10 +104,18 @@ struct RollingRetryTests {
         defer { daemon.signal(SIGKILL) }
 
         try Self.write(nginx: "web2", port: ports[1], isBroken: true, on: host)
-        let failed = try await project.run("run", "\(Selfheal.repository)/examples/roll_web.yaml", "--param", "socket=\(host.directory)/admin")
+        let failed = try await project.run(
+            "run",
+            "\(Selfheal.repository)/examples/roll_web.yaml",
+            "--param",
+            "socket=\(host.directory)/admin"
+        )
         let first = String(failed.output.prefix { $0 != " " })
         try #require(failed.status == 1 && host.ledger == ["restart web1", "restart web2"], "\(failed)")
-        #expect(failed.complaint.contains("web2 may be down") && failed.complaint.contains("not cleaned up: each[1]/drain"), "\(failed)")
+        #expect(
+            failed.complaint.contains("web2 may be down") && failed.complaint.contains("not cleaned up: each[1]/drain"),
+            "\(failed)"
+        )
         #expect(try await Self.drained(on: host) == ["web2"])
         #expect(try await Self.answers(at: ports[3]) == ["web1", "web3"])
 
@@ -101,14 +125,16 @@ struct RollingRetryTests {
         defer { retry.signal(SIGKILL) }
         try await retry.says("restart web on web2: started")
         try await waitUntil("the second restart of web2") { host.ledger.count == 3 }
-        let second = String(try #require(retry.complaint.firstMatch(of: /\nrun (\S+): /)).1)
+        let second = String(try #require(retry.complaint.firstMatch(of: /\nrun (\S+):/)).1)
         #expect(try await project.run("pause", second, "--reason", "checking web2").status == 0)
         daemon.signal(SIGKILL)
         _ = try await daemon.end()
         try FileManager.default.removeItem(atPath: hold)
 
         daemon = try await serve()
-        try await waitUntil("the restart's result") { try await project.run("show", second).output.contains("✓ each[1]/restart") }
+        try await waitUntil("the restart's result") {
+            try await project.run("show", second).output.contains("✓ each[1]/restart")
+        }
         #expect(try await project.run("runs").output.contains("paused"))
         #expect(try await Self.drained(on: host) == ["web2"] && host.ledger.count == 3)
         #expect(try await project.run("resume", second).status == 0)
