@@ -121,7 +121,7 @@ struct MutantGenerator {
                     action.verify = nil
                     all.append(self.mutant("'\(state.step)' proves nothing") { $0[id].action = .run(action) })
                 }
-            case .request, .choose, .parallel, .forEach, .call, .set, .pause, .finish: break
+            case .request, .confirm, .choose, .parallel, .forEach, .call, .set, .pause, .finish: break
             }
             if let next = self.plan.neighbour(of: id) {
                 all.append(self.mutant("'\(state.step)' comes after the next") { $0.swap(id, next) })
@@ -200,7 +200,7 @@ extension Plan {
 extension PlanState {
     fileprivate var isMovable: Bool {
         switch self.action {
-        case .probe, .wait, .run, .request, .approve, .notify: true
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify: true
         case .choose, .parallel, .forEach, .call, .set, .pause, .finish: false
         }
     }

@@ -26,8 +26,8 @@ import Testing
     }
 
     @Test(arguments: [
-        "probe", "wait", "run", "request", "approve", "notify", "choose", "parallel", "for_each", "call", "set",
-        "pause", "finish",
+        "probe", "wait", "run", "request", "approve", "confirm", "notify", "choose", "parallel", "for_each", "call",
+        "set", "pause", "finish",
     ])
     func `each verb has a page with an example of it`(verb: String) throws {
         let page = try Checkout.text(of: "docs/language/\(verb).md")

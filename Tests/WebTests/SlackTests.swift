@@ -11,7 +11,8 @@ import Testing
     private static func site(
         _ mock: SlackMock,
         _ keys: String,
-        escalation: String = "{ enabled: false }"
+        escalation: String = "{ enabled: false }",
+        files: [String: String] = [:]
     ) throws -> Site {
         try Site(
             """
@@ -25,7 +26,8 @@ import Testing
               channels:
                 chat: { kind: slack, url: "\(mock.url)", proxy: none, token: \(SlackMock.token), channel: "#ops", \(keys) }
               escalation: \(escalation)
-            """
+            """,
+            files: files
         )
     }
 
@@ -120,6 +122,38 @@ import Testing
         try await daemon.writes("ended as succeeded")
         let audit = try await site.project.run("audit", "export").output
         #expect(audit.contains("Slack user UEVE") && audit.contains("Slack user UVIC"))
+    }
+
+    @Test func `a manual step and a failed step have their own buttons`() async throws {
+        let runbook = """
+            runbook: clean
+            steps:
+              - { id: swap, confirm: { message: Swap the disk., channels: [chat] } }
+              - id: add
+                run: { local: true, command: ["false"], effect: changes }
+                if_failed: { ask: [role:sre], channels: [chat] }
+            """
+        let mock = try SlackMock()
+        defer { mock.stop() }
+        let site = try Self.site(mock, "signing_secret: s3cret", files: ["clean.yaml": runbook])
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        _ = try await site.call("/runbooks/clean/start", [:], as: site.token(for: "oli"))
+        func posts() -> [JSON] { mock.calls.filter { $0.method == "chat.postMessage" }.map(\.arguments) }
+        for (labels, chosen) in [(["Done", "Cannot do it"], 0), (["Retry", "Skip", "Abort"], 1)] {
+            func buttons() -> [JSON]? {
+                posts().flatMap { $0["blocks"]?.arrayValue ?? [] }.compactMap { $0["elements"]?.arrayValue }
+                    .first { $0.map { $0["text"]?["text"]?.stringValue } == labels }
+            }
+            try await waitUntil("the buttons \(labels)") { buttons() != nil }
+            let click: JSON = [
+                "type": "block_actions", "user": ["id": "ULIN"], "channel": ["id": "C1"],
+                "actions": [try #require(buttons())[chosen]],
+            ]
+            #expect(try await Self.post(click, to: site) == 200)
+        }
+        try await daemon.writes("ended as succeeded")
+        #expect(mock.calls.allSatisfy { !$0.arguments.text.contains("Approv") })
     }
 
     @Test func `in Socket Mode the daemon reconnects, acknowledges a click and votes`() async throws {

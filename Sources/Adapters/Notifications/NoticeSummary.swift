@@ -20,7 +20,8 @@ struct NoticeSummary {
 
     init(_ original: OutboxMessage) {
         let notice = original.sanitized
-        let label = notice.kind == .approvalRequest ? "Open the approval page" : "Open in Selfheal"
+        let label =
+            notice.kind == .approvalRequest && notice.answers == nil ? "Open the approval page" : "Open in Selfheal"
         self.notice = notice
         self.headline = "\(Self.lead(of: notice)): \(notice.title)"
         self.body = notice.text + (notice.footer.map { "\n\($0)" } ?? "")
@@ -30,8 +31,9 @@ struct NoticeSummary {
 
     private static func lead(of notice: OutboxMessage) -> String {
         switch (notice.kind, notice.severity) {
-        case (.approvalRequest, _): "Approve or reject"
-        case (.approvalClosed, _): "Approval closed"
+        case (.approvalRequest, _):
+            notice.answers.map { $0.contains("done") ? "Manual step" : "Decision needed" } ?? "Approve or reject"
+        case (.approvalClosed, _): notice.answers == nil ? "Approval closed" : "Question closed"
         case (.runHealed, _), (.runEnded, _): "Run ended"
         case (.resolved, _): "Resolved"
         case (.message, .critical): "Critical"

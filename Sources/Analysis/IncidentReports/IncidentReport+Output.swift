@@ -81,17 +81,27 @@ extension IncidentReport {
 
     private func addApprovals(to page: inout Markdown) {
         page.add("## Approvals")
-        guard !self.approvals.isEmpty else {
-            return page.add(self.report.machine.openGates.isEmpty ? "No approval was requested." : "No vote yet.")
+        let (approvals, answers) = (self.approvals.filter(\.isApproval), self.approvals.filter { !$0.isApproval })
+        if approvals.isEmpty {
+            let isOpen = self.report.machine.openGates.contains { $0.gate.kind == .approval }
+            page.add(isOpen ? "No vote yet." : "No approval was requested.")
+        } else {
+            page.table(["Step", "Approver", "Decision", "After", "Reason"], Self.rows(of: approvals))
         }
-        let rows = self.approvals.map { approval -> [String] in
+        if !answers.isEmpty {
+            page.add("## Manual steps and decisions")
+            page.table(["Step", "Operator", "Answer", "After", "Reason"], Self.rows(of: answers))
+        }
+    }
+
+    private static func rows(of approvals: [Approval]) -> [[String]] {
+        approvals.map { approval -> [String] in
             let vote = approval.vote
             return [
                 approval.step.text, vote?.person.text ?? "", vote?.decision.rawValue ?? "closed without a decision",
                 approval.after.rounded, vote?.comment ?? "",
             ].map(Markdown.plain)
         }
-        page.table(["Step", "Approver", "Decision", "After", "Reason"], rows)
     }
 
     private func addCommands(to page: inout Markdown) {
@@ -140,7 +150,9 @@ extension IncidentReport {
             "outcome": .optional(self.outcome?.rawValue), "reason": .string(self.reason),
             "duration_ms": .int(self.duration.count), "time_to_recovery_ms": .optional(self.timeToRecovery),
             "time_ms": .object(time), "diagnosis": diagnosis ?? JSON.null,
-            "approvals": .array(self.approvals.map(\.json)), "commands": .array(self.commands.map(\.json)),
+            "approvals": .array(self.approvals.filter(\.isApproval).map(\.json)),
+            "answers": .array(self.approvals.filter { !$0.isApproval }.map(\.json)),
+            "commands": .array(self.commands.map(\.json)),
             "timeline": .array(timeline), "follow_ups": .strings(self.followUps),
         ]
     }

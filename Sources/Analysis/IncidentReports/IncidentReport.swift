@@ -9,8 +9,10 @@ package import RunVocabulary
 
 /// A draft of the post-incident report about one run, built from its journal.
 package struct IncidentReport {
+    /// An approval, or the answer to another question.
     struct Approval {
         let step: StepKey
+        var isApproval = true
         /// `nil` if the gate closed without a vote, or is still open.
         var vote: Vote?
         /// The time since the gate opened.
@@ -68,18 +70,30 @@ package struct IncidentReport {
 
     private mutating func collectApprovals() {
         var opened: [StepKey: Instant] = [:]
+        var questions: Set<StepKey> = []
         for chapter in self.report.chapters {
             let now = chapter.event.moment
             if let (step, vote) = chapter.countedVote {
-                self.approvals.append(Approval(step: step, vote: vote, after: now.elapsed(since: opened[step] ?? now)))
+                let after = now.elapsed(since: opened[step] ?? now)
+                self.approvals.append(
+                    Approval(step: step, isApproval: !questions.contains(step), vote: vote, after: after)
+                )
             }
             for effect in chapter.effects {
                 if case .openGate(let gate) = effect {
                     opened[gate.step] = opened[gate.step] ?? now
+                    questions.formUnion(gate.kind == .approval ? [] : [gate.step])
                 } else if case .note(.left(let step, _, _)) = effect, let since = opened[step],
                     chapter.countedVote?.step != step
                 {
-                    self.approvals.append(Approval(step: step, vote: nil, after: now.elapsed(since: since)))
+                    self.approvals.append(
+                        Approval(
+                            step: step,
+                            isApproval: !questions.contains(step),
+                            vote: nil,
+                            after: now.elapsed(since: since)
+                        )
+                    )
                 }
             }
         }

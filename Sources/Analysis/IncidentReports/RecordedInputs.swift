@@ -14,6 +14,8 @@ struct RecordedInputs {
         /// The shortest time from the opening of a gate to the vote.
         var after = Milliseconds.maxParsedDuration
         var inputs: [String: String] = [:]
+        /// The answers after failures, in order.
+        var ifAsked: [Vote.Decision] = []
     }
 
     private(set) var outcome: RunOutcome?
@@ -71,6 +73,7 @@ struct RecordedInputs {
             var approver = self.approvers[vote.person] ?? Approver()
             approver.roles = vote.roles
             approver.decisions[step.stepName] = vote.decision
+            approver.ifAsked += [.retry, .skip, .abort].contains(vote.decision) ? [vote.decision] : []
             approver.after = min(approver.after, event.moment.elapsed(since: since))
             approver.inputs.merge(vote.inputs) { $1 }
             self.approvers[vote.person] = approver

@@ -49,12 +49,17 @@ struct RecordedScenario {
     private var people: [String] {
         self.inputs.approvers.sorted { $0.key < $1.key }.map { name, approver in
             var exceptions: [String: String] = [:]
-            for gate in self.inputs.gates where approver.decisions[gate] != .granted {
-                exceptions[gate.text] = approver.decisions[gate] == nil ? "never" : "deny"
+            for gate in self.inputs.gates {
+                switch approver.decisions[gate] {
+                case nil: exceptions[gate.text] = "never"
+                case .denied, .cannotDo: exceptions[gate.text] = "deny"
+                case .granted, .done, .retry, .skip, .abort: break
+                }
             }
             let person: JSON = [
                 "roles": .strings(approver.roles), "after": .string(max(approver.after, Milliseconds(1)).description),
                 "at_gates": .sorted(exceptions), "inputs": .sorted(approver.inputs),
+                "if_asked": .strings(approver.ifAsked.map(\.rawValue)),
             ]
             return JSONMember(name.text, person.withoutEmptyMembers).yamlLine
         }
@@ -116,8 +121,13 @@ struct RecordedScenario {
 
     private var commandResults: [JSON] {
         let commands = self.inputs.actions.filter { $0.action.request == nil && $0.report?.wasNeverSent == false }
+        let hasCleanup = self.binding.plan.hasCleanup
         let sites = commands.map {
-            ProbeSite(step: $0.action.step.stepName, target: $0.action.target, isObservation: false)
+            ProbeSite(
+                step: $0.action.step.scenarioName(inPlanWithCleanup: hasCleanup),
+                target: $0.action.target,
+                isObservation: false
+            )
         }
         let totals = Dictionary(sites.map { ($0, 1) }, uniquingKeysWith: +)
         var attempts: [ProbeSite: Int] = [:]

@@ -10,6 +10,7 @@ struct TimeBreakdown {
     enum Activity: String, CaseIterable {
         case starting = "starting"
         case approval = "approval"
+        case answer = "answer"
         case commands = "commands"
         case checks = "checks"
         case pauses = "pauses"
@@ -21,6 +22,7 @@ struct TimeBreakdown {
             switch self {
             case .starting: "Starting, and waiting for locks"
             case .approval: "Waiting for approval"
+            case .answer: "Waiting for manual steps and decisions"
             case .commands: "Commands and requests"
             case .checks: "Probes, waits and retry delays"
             case .pauses: "Pauses"
@@ -60,6 +62,7 @@ struct TimeBreakdown {
         private var hasStarted = false
         private var commands: Set<EffectID> = []
         private var doubts: Set<StepKey> = []
+        private var questions: Set<StepKey> = []
         private var verbs: [StepKey: String] = [:]
 
         /// The activity of the run; of several at once, the first in this order counts.
@@ -67,7 +70,8 @@ struct TimeBreakdown {
             let verbs = self.verbs.values
             let candidates: [(Bool, Activity)] = [
                 (!self.hasStarted, .starting), (!self.commands.isEmpty, .commands), (!self.doubts.isEmpty, .inDoubt),
-                (verbs.contains("approve"), .approval), (verbs.contains("pause"), .pauses),
+                (verbs.contains("approve"), .approval), (!self.questions.isEmpty, .answer),
+                (verbs.contains("pause"), .pauses),
                 (verbs.contains("notify"), .notifications),
             ]
             return candidates.first { $0.0 }?.1 ?? .checks
@@ -83,6 +87,8 @@ struct TimeBreakdown {
             for effect in chapter.effects {
                 switch effect {
                 case .act(let action): self.commands.insert(action.effect)
+                case .openGate(let gate) where gate.kind != .approval: self.questions.insert(gate.step)
+                case .closeGate(let step): self.questions.remove(step)
                 case .note(.entered(let step, let verb, _)): self.verbs[step] = verb
                 case .note(.inDoubt(let step, _, _)): self.doubts.insert(step)
                 case .note(.left(let step, _, _)):

@@ -72,12 +72,11 @@ extension Decision {
             var same = gate
             same.digest = ""
             same.deadline = Instant(milliseconds: 0)
-            let who = gate.from.map(\.text).joined(separator: ", ")
             self.init(
                 .gateOpened,
                 gate.step,
                 .openGate(same),
-                "\(gate.step) requests approval from \(who): \(gate.message)"
+                "\(gate.step) requests \(gate.kind.noun) from \(gate.from.text): \(gate.message)"
             )
         case .closeGate(let step): self.init(.gateClosed, step, .closeGate(step), "\(step) closes its approval request")
         case .notify(let notice):

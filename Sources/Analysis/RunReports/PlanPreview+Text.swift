@@ -18,7 +18,7 @@ extension PlanPreview.Step {
         case .parallel(let action):
             let needed = action.join.needed(of: action.branches.count)
             effect = "  \(needed) of \(action.branches.map(\.name).joined(separator: ", "))"
-        case .approve, .notify, .choose, .forEach, .set, .pause, .finish: effect = ""
+        case .approve, .confirm, .notify, .choose, .forEach, .set, .pause, .finish: effect = ""
         }
         let bound = self.worst == PlanPreview.endless ? "  no time limit" : "  at most \(self.worst)"
         let time = self.worst == .zero ? "" : bound
@@ -31,6 +31,9 @@ extension PlanPreview.Step {
         var lines: [String] = []
         if self.isUndo {
             lines.append("undo    runs if the run fails and is rolled back")
+        }
+        if self.isCleanup {
+            lines.append("cleanup runs when the step's list is left, if the step took effect")
         }
         if let when = self.state.when {
             lines.append("when    \(when.text.shortened(to: room))")
@@ -76,10 +79,11 @@ extension PlanPreview.Step {
         if let require = self.state.require {
             lines.append("only if \(require.text.shortened(to: room))")
         }
-        if case .approve(let action) = self.state.action {
-            let who = action.from.map(\.text).joined(separator: ", ")
+        if let action = self.state.action.gate {
+            let what =
+                if case .approve = self.state.action { action.needed.counted("approval") } else { "a confirmation" }
             lines.append(
-                "needs   \(action.needed.counted("approval")) from \(who); \(action.onTimeout.rawValue) "
+                "needs   \(what) from \(action.from.text); \(action.onTimeout.rawValue) "
                     + "after \(action.timeout) without an answer"
             )
             if !action.channels.isEmpty {
@@ -124,6 +128,14 @@ extension PlanPreview.Step {
             shown.append(destination)
             let causes = others.filter { $0.1 == destination }.map(\.0).joined(separator: ", ")
             lines.append("->      \(name(destination))  if \(causes)")
+        }
+        for ask in self.state.asks ?? [] {
+            let maySkip = self.state.obstacleToSkipping == nil && ask.outcomes != [.refused]
+            let causes = ask.outcomes.map { $0.rawValue.replacing("_", with: " ") }.joined(separator: ", ")
+            lines.append(
+                "->      ask \(ask.from.text) to retry (at most \(ask.retries))\(maySkip ? ", skip" : "") or abort "
+                    + "within \(ask.timeout)  if \(causes)"
+            )
         }
         return lines
     }

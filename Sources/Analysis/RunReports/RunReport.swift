@@ -114,7 +114,7 @@ package struct RunReport {
             return "in doubt at \(doubt.step); resolve it with 'selfheal settle'"
         }
         if let gate = self.machine.openGates.first {
-            return "waiting for approval at \(gate.gate.step)"
+            return "waiting for \(gate.gate.kind.noun) at \(gate.gate.step)"
         }
         return "at \(self.machine.runningSteps.last?.text ?? "the start")"
     }

@@ -127,6 +127,11 @@ package struct Timeline: Sendable {
             self.inquired.insert(act.effect)
             return [Line(at: at, weight: .detail, text: "\(self.name(of: act.effect)): checking its result")]
         case .stop(let effect): return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): stopping")]
+        case .openGate(let gate) where gate.kind != .approval:
+            let head = "\(gate.step): waiting for \(gate.awaited) (timeout \(gate.deadline.elapsed(since: at).rounded))"
+            return [Line(at: at, weight: .main, text: head)]
+                + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }
+                + gate.commands(in: self.run).map { Line(at: at, weight: .detail, text: $0) }
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
             let left = gate.deadline.elapsed(since: at)
@@ -199,6 +204,9 @@ package struct Timeline: Sendable {
             return [
                 Line(at: at, weight: .detail, text: "\(step)\(target.map { " on \($0)" } ?? ""): skipped: \(reason)")
             ]
+        case .voteCounted(let step, let vote, _, _) where !vote.decision.isAboutApproval:
+            // The step's result follows at once, and names the answer.
+            return vote.inputs.isEmpty ? [] : [Line(at: at, weight: .detail, text: "\(step) is done\(vote.inputsText)")]
         case .voteCounted(let step, let vote, let have, let needed):
             let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"
             let text = "approved by \(vote.person)\(vote.inputsText): \(step), \(have) of \(needed)\(comment)"

@@ -6,16 +6,23 @@ import RunVocabulary
 
 /// A pattern for a step in a test, optionally qualified by its enclosing steps.
 ///
-/// An omitted iteration, branch or visit matches any.
+/// An omitted iteration, branch, visit or retry matches any.
 struct StepPattern {
-    /// `start[2]#3`.
+    /// `start[2]#3#retry1`.
     private struct Part {
         let name: Substring
         let turn: Substring?
         let visit: Substring?
+        let retry: Substring?
 
         init(_ text: Substring) {
-            let words = text.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
+            let mark = text.firstRange(of: "#retry")
+            self.retry = mark.map { text[$0.upperBound...] }
+            let words = text[..<(mark?.lowerBound ?? text.endIndex)].split(
+                separator: "#",
+                maxSplits: 1,
+                omittingEmptySubsequences: false
+            )
             self.name = words[0].prefix { $0 != "[" }
             self.turn = words[0].hasSuffix("]") ? words[0].dropFirst(self.name.count + 1).dropLast() : nil
             self.visit = words.dropFirst().first
@@ -24,6 +31,7 @@ struct StepPattern {
         func fits(_ other: Part) -> Bool {
             self.name == other.name && (self.turn == nil || self.turn == other.turn)
                 && (self.visit == nil || self.visit == other.visit ?? "1")
+                && (self.retry == nil || self.retry == other.retry)
         }
 
         /// Whether the text is a number in the canonical form that step keys use.
@@ -40,6 +48,9 @@ struct StepPattern {
 
         func mayFit(_ state: PlanState) -> Bool {
             guard self.name == state.step.text, self.visit.map({ Self.isNumber($0, from: 1) }) ?? true else {
+                return false
+            }
+            guard self.retry.map({ state.asks != nil && Self.isNumber($0, from: 1) }) ?? true else {
                 return false
             }
             switch state.action {
@@ -75,8 +86,9 @@ struct StepPattern {
             let regions =
                 switch RegionRole(rawValue: String(part.name)) {
                 case _ where isKnown: found.flatMap(part.regions).map { plan[$0] }
-                // An undo has the key of the step that it undoes.
-                case .undo: plan.regions.contains { $0.role == .undo } ? plan.regions : []
+                // An undo or a cleanup has the key of its step.
+                case let role? where role == .undo || role == .cleanup:
+                    plan.regions.contains { $0.role == role } ? plan.regions : []
                 case let list? where list == .onFailure || list == .finally: plan.regions.filter { $0.role == list }
                 default: [PlanRegion]()
                 }

@@ -141,7 +141,7 @@ extension KeyTable {
                 "on",
                 .nameList,
                 required: true,
-                "The transitions out of the step: an outcome, 'when 2', 'otherwise', 'if_unknown', 'granted', 'denied' or 'unanswered'."
+                "The transitions out of the step: an outcome, 'when 2', 'otherwise', 'if_unknown', 'granted', 'denied', 'unanswered', 'done', 'cannot_do' or 'retried'."
             ),
             Key("because", .nonEmptyString, required: true, "The reason why no case can take them."),
         ]

@@ -38,6 +38,10 @@ package struct Transition: Hashable, Sendable {
         static let ifUnknown = Exit("if_unknown")
         static let granted = Exit("granted")
         static let denied = Exit("denied")
+        static let done = Exit("done")
+        static let cannotDo = Exit("cannot_do")
+        /// An operator chose to retry the step.
+        static let retried = Exit("retried")
         /// The gate timed out without enough votes.
         static let unanswered = Exit("unanswered")
         /// The exit of a `notify` step, whether or not the notice was delivered.
@@ -78,7 +82,7 @@ extension Plan {
             found.append(region)
             for state in self[region].states {
                 if case .call = state.action {
-                    waiting += state.undo.map { [$0] } ?? []
+                    waiting += [state.undo, state.cleanup].compactMap { $0 }
                 } else {
                     waiting += state.regions
                 }
@@ -96,11 +100,16 @@ extension Plan {
         if case .finish(let outcome, _) = state.action, exit == .finished {
             return "the run ends as \(outcome.rawValue)"
         }
+        guard exit != .retried else {
+            return "\(state.step) again"
+        }
         return switch (destination, self[region].role) {
         case (.state(let index), _): self[region].states[index].step.text
         case (.fail, .main), (.fail, .called): "the run fails"
         case (.fail, .loop): "the iteration fails"
         case (.fail, .branch): "the branch fails"
+        case (.fail, .cleanup): "the run escalates"
+        case (.end, .cleanup): "the end of its cleanup"
         case (.fail, _): "the list fails"
         case (.end, .loop): "the next element"
         case (.end, .main), (.end, .called): "the run succeeds"
@@ -110,8 +119,9 @@ extension Plan {
 
     /// Returns the state for a step key, or `nil` for a step of a called runbook.
     private func state(of key: StepKey) -> PlanState? {
-        let isUndo = key.text.hasPrefix("undo/")
-        for region in self.ownRegions where (self[region].role == .undo) == isUndo {
+        let (isUndo, isCleanup) = (key.text.hasPrefix("undo/"), key.isCleanup(inPlanWithCleanup: self.hasCleanup))
+        for region in self.ownRegions
+        where (self[region].role == .undo) == isUndo && (self[region].role == .cleanup) == isCleanup {
             if let state = self[region].states.first(where: { $0.step == key.stepName }) {
                 return state
             }
@@ -135,6 +145,12 @@ extension PlanState {
         if self.deadline != nil {
             exits.append((Transition.Exit(Outcome.timedOut), self.routes.timedOut))
         }
+        if self.asks != nil {
+            exits.append((.retried, self.routes.succeeded))
+        }
+        if self.mayBeSkippedByOperator {
+            exits.append((Transition.Exit(Outcome.skipped), self.routes.succeeded))
+        }
         var seen: Set<Transition.Exit> = []
         return exits.filter { seen.insert($0.exit).inserted }
     }
@@ -156,6 +172,10 @@ extension PlanState {
             let silence = action.onTimeout == .refused ? self.routes.refused : self.routes.timedOut
             return [
                 (.granted, self.routes.succeeded), (.denied, self.routes.refused), (.unanswered, silence),
+            ]
+        case .confirm:
+            return [
+                (.done, self.routes.succeeded), (.cannotDo, self.routes.failed), (.unanswered, self.routes.timedOut),
             ]
         case .notify: return self.isNotified ? [(.notified, self.routes.succeeded)] : [succeeded, failed]
         case .choose(let action):
@@ -187,6 +207,9 @@ extension PlanState {
         case (.approve, .succeeded): .granted
         case (.approve(let action), .refused), (.approve(let action), .timedOut):
             isAnswered ? .denied : length >= action.timeout ? .unanswered : Transition.Exit(outcome)
+        case (.confirm, .succeeded): .done
+        case (.confirm, .failed): .cannotDo
+        case (.confirm(let action), .timedOut) where length >= action.timeout: .unanswered
         case (.notify, .succeeded) where self.isNotified, (.notify, .failed) where self.isNotified: .notified
         case (.finish, .succeeded): .finished
         case (_, .cancelled): nil
@@ -245,7 +268,7 @@ extension Plan {
         var entered: [StepKey: Instant] = [:]
         var walked: Set<Transition> = []
         let known = Dictionary(grouping: self.transitions) { $0.step }
-        for moment in result.moments {
+        for (index, moment) in result.moments.enumerated() {
             switch moment.what {
             case .entered(let key): entered[key] = moment.at
             case .left(let key, let outcome, let chosen, let isAnswered):
@@ -253,7 +276,12 @@ extension Plan {
                     continue
                 }
                 let length = moment.at.elapsed(since: entered.removeValue(forKey: key) ?? moment.at)
-                let exit = state.exit(by: outcome, chosen: chosen, isAnswered: isAnswered, after: length)
+                var exit = state.exit(by: outcome, chosen: chosen, isAnswered: isAnswered, after: length)
+                if case .entered(let next)? = result.moments.dropFirst(index + 1).first?.what,
+                    next != next.firstAttempt, next.firstAttempt == key.firstAttempt
+                {
+                    exit = .retried
+                }
                 // An undo has the name of the step that it undoes, so match the position too.
                 let transition = known[state.step]?.first { $0.exit == exit && $0.place == state.place }
                 if let transition {

@@ -114,9 +114,7 @@ package enum TrialRun {
 
     /// Returns enough approvers for every gate, each with all the required roles.
     private static func people(for plan: Plan) -> [Scenario.Person] {
-        let approvers = plan.states.flatMap { entry -> [Approver] in
-            if case .approve(let gate) = entry.state.action { gate.from } else { [] }
-        }
+        let approvers = plan.states.flatMap(\.state.addressees)
         let roles = Set(approvers.compactMap { if case .role(let role) = $0 { role } else { nil } }).sorted()
         let named = Set(approvers.compactMap { if case .person(let name) = $0 { name } else { nil } }).sorted()
         let others = (1...self.people).map { PersonName("somebody-\($0)") }

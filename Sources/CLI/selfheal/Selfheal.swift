@@ -43,7 +43,8 @@ struct Selfheal: AsyncParsableCommand {
             CommandGroup(
                 name: "Operator",
                 subcommands: [
-                    Approve.self, Deny.self, Acknowledge.self, Cancel.self, Settle.self, CloseCommand.self,
+                    Approve.self, Deny.self, Confirm.self, Answer.self, Acknowledge.self, Cancel.self, Settle.self,
+                    CloseCommand.self,
                     KafkaCommand.self,
                     TokenCommand.self,
                     LoginLink.self, AuditCommand.self,

@@ -65,8 +65,9 @@ package struct EscalationRules: Hashable, Sendable {
             return []
         }
         let approvers = self.directory.contacts.filter { contact in
-            gate.from.contains(where: contact.fits)
-                && (contact.name != binding.requestedBy || binding.requesterMayApprove)
+            // A question for any operator pages only the requester.
+            (gate.from.isEmpty ? contact.name == binding.requestedBy : gate.from.contains(where: contact.fits))
+                && (contact.name != binding.requestedBy || binding.requesterMayApprove || gate.kind != .approval)
         }
         // The gate notifies its own channels when it opens.
         let notified = gate.channels.map { Slot(after: .zero, channel: $0, address: nil) }

@@ -46,6 +46,8 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
     package var digest: String?
     /// Whether the approver must choose values.
     package var hasInputs = false
+    /// The answers that a manual step or a failed step still offers; `nil` if the message concerns an approval.
+    package var answers: [String]?
     /// The labelled commands that answer an approval request.
     package var commands: [String]?
     /// A last line, such as how to stop further pages.
@@ -100,6 +102,7 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         case link = "link"
         case digest = "digest"
         case hasInputs = "has_inputs"
+        case answers = "answers"
         case commands = "commands"
         case footer = "footer"
     }

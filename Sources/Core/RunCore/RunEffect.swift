@@ -160,11 +160,21 @@ package struct Action: Hashable, Sendable {
     }
 }
 
-/// An approval request, as approvers see it.
+/// A question for people: an approval request, a manual step, or the choice after a failure.
 package struct Gate: Hashable, Sendable {
+    package enum Kind: String, Hashable, Sendable {
+        case approval = "approval"
+        case manualStep = "manual_step"
+        case failure = "failure"
+    }
+
+    package var kind = Kind.approval
+    /// The decisions that a vote may carry.
+    package var answers: [Vote.Decision] = [.granted, .denied]
     package var step: StepKey
     package var title: String
     package var message: String
+    /// Empty if any operator may answer.
     package var from: [Approver]
     package var needed: Int
     package var deadline: Instant

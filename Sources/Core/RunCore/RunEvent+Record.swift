@@ -296,6 +296,9 @@ extension CommandReport {
         if let cause = self.deferredBy {
             writer.field("deferred_by", cause.rawValue)
         }
+        if self.isRefusedByGuardRail {
+            writer.field("refused", true)
+        }
         if self.hasHostRebooted {
             writer.field("rebooted", true)
         }
@@ -327,6 +330,7 @@ extension CommandReport {
         )
         self.hasHostRebooted = reader.body["rebooted"]?.boolValue ?? false
         self.deferredBy = reader.optionalText("deferred_by").flatMap(Pause.Cause.init)
+        self.isRefusedByGuardRail = reader.body["refused"]?.boolValue ?? false
     }
 }
 
@@ -352,7 +356,7 @@ extension Vote {
 
     fileprivate init(_ reader: RecordReader) throws(ReplayError) {
         guard let decision = Decision(rawValue: try reader.text("decision")) else {
-            throw ReplayError("a vote must be granted or denied")
+            throw ReplayError("a vote has an unknown decision")
         }
         self.init(
             person: PersonName(try reader.text("person")),

@@ -101,6 +101,8 @@ package struct CommandReport: Hashable, Sendable {
     package var hasHostRebooted = false
     /// The cause of the pause that kept it from being sent, after which it is decided again; `nil` if there is none.
     package var deferredBy: Pause.Cause?
+    /// Whether a guard rail kept the command from being sent.
+    package var isRefusedByGuardRail = false
     /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
     ///
     /// It is never journaled.
@@ -121,10 +123,26 @@ package struct CommandReport: Hashable, Sendable {
     }
 }
 
+extension CommandReport {
+    /// Returns the report of a command that a guard rail has refused.
+    package static func refused(because reason: String) -> CommandReport {
+        var report = CommandReport(.notSent(reason: reason))
+        report.isRefusedByGuardRail = true
+        return report
+    }
+}
+
 package struct Vote: Hashable, Sendable {
     package enum Decision: String, Hashable, Sendable {
         case granted = "granted"
         case denied = "denied"
+        /// The answers at a manual step.
+        case done = "done"
+        case cannotDo = "cannot_do"
+        /// The answers after a failure.
+        case retry = "retry"
+        case skip = "skip"
+        case abort = "abort"
     }
 
     package var person: PersonName

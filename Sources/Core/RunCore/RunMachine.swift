@@ -315,7 +315,7 @@ extension RunMachine {
 
     /// The doubts that only an operator can resolve.
     package var doubts: [Doubt] {
-        var doubts: [Doubt] = []
+        var doubts = self.context.doubtsBeforeCleanup
         self.visit { step in
             if case .commanding(let command) = step.phase {
                 doubts += command.doubts.map { Doubt(step: step.key, target: $0.target, reason: $0.reason) }

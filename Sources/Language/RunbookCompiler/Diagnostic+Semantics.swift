@@ -97,6 +97,7 @@ extension Diagnostic {
                 case .loop: "this loop"
                 case .branch: "this branch"
                 case .undo: "this undo"
+                case .cleanup: "this cleanup"
                 case .onFailure: "'on_failure'"
                 case .finally: "'finally'"
                 }
@@ -362,7 +363,7 @@ extension Diagnostic {
             "this '\(verb)' sends no notification, because its list of channels is empty",
             at: span,
             help: "name a channel of the configuration, such as 'channels: [oncall]'"
-                + (verb == "approve" ? ", or remove 'channels'" : "")
+                + (verb == "notify" ? "" : ", or remove 'channels'")
         )
     }
 

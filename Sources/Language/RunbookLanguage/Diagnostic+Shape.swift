@@ -77,7 +77,7 @@ extension Diagnostic {
         )
     }
 
-    static func reservedCallName(_ name: String, at span: SourceSpan) -> Self {
+    package static func reservedCallName(_ name: String, at span: SourceSpan) -> Self {
         Self(
             code: Code(108),
             severity: .error,

@@ -19,6 +19,8 @@ package struct AuditEvent: Sendable {
         case runEnded = "run.ended"
         case approvalRequested = "approval.requested"
         case approvalVote = "approval.vote"
+        case questionAsked = "question.asked"
+        case questionAnswered = "question.answered"
         case escalationAcknowledged = "escalation.acknowledged"
         case commandBegan = "command.began"
         case commandEnded = "command.ended"

@@ -6,9 +6,18 @@ package import RunVocabulary
 /// The result of a request that succeeded.
 package enum ControlResult: Hashable, Sendable {
     /// The question of an open gate, with the digest that a vote quotes.
-    case question(run: RunID, step: StepKey, message: String, digest: String, inputs: [QuestionInput] = [])
+    case question(
+        run: RunID,
+        step: StepKey,
+        message: String,
+        digest: String,
+        inputs: [QuestionInput] = [],
+        awaited: String = "approval"
+    )
     case approved(by: PersonName, step: StepKey, approvals: Int, needed: Int)
     case denied(by: PersonName, step: StepKey)
+    /// The answer at a manual step or after a failure, such as `ada chose to retry`.
+    case answered(step: StepKey, text: String)
     /// The run is being cancelled, and these commands are being stopped.
     case cancelling(RunID, commands: [String])
     case acknowledged(RunID, wasPaging: Bool)
@@ -47,11 +56,12 @@ package enum ControlResult: Hashable, Sendable {
     /// The result as a message for the operator.
     package var text: String {
         switch self {
-        case .question(let run, let step, let message, _, _):
-            "Run \(run) is waiting for approval at '\(step)':\n\(message)"
+        case .question(let run, let step, let message, _, _, let awaited):
+            "Run \(run) is waiting for \(awaited) at '\(step)':\n\(message)"
         case .approved(let person, let step, let approvals, let needed):
             "\(person) approved '\(step)': \(approvals) of \(needed)"
         case .denied(let person, let step): "\(person) denied '\(step)'"
+        case .answered(let step, let text): "'\(step)': \(text)"
         case .cancelling(let run, []): "run \(run) is being cancelled; no command is running"
         case .cancelling(let run, let commands):
             "run \(run) is being cancelled; stopping: \(commands.joined(separator: ", "))"

@@ -30,6 +30,25 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
     package enum VoteDecision: String, Hashable, Sendable, Codable {
         case granted
         case denied
+        case done
+        case cannotDo = "cannot_do"
+        case retry
+        case skip
+        case abort
+
+        /// The command that casts it.
+        package var command: String {
+            switch self {
+            case .granted: "approve"
+            case .denied: "deny"
+            case .done, .cannotDo: "confirm"
+            case .retry, .skip, .abort: "answer"
+            }
+        }
+
+        package var isAboutApproval: Bool {
+            self == .granted || self == .denied
+        }
     }
 
     package var run: String {

@@ -58,7 +58,8 @@ extension RunStatus {
         } else if machine.pause != nil {
             state = .paused
         } else {
-            state = machine.openGates.isEmpty ? .running : .waitingForApproval
+            let kinds = machine.openGates.map(\.gate.kind)
+            state = kinds.isEmpty ? .running : kinds.contains(.approval) ? .waitingForApproval : .waitingForAnswer
         }
         self.init(state: state, outcome: machine.outcome, at: moment)
     }
@@ -69,6 +70,8 @@ package enum RunState: String, Hashable, Sendable, CaseIterable {
     /// The run has not started, because another run holds one of its locks.
     case waitingForLock = "waiting_for_lock"
     case waitingForApproval = "waiting_for_approval"
+    /// The run waits at a manual step, or for a decision about a failed step.
+    case waitingForAnswer = "waiting_for_answer"
     case inDoubt = "in_doubt"
     case paused = "paused"
     case ended = "ended"

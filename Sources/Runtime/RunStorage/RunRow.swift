@@ -127,7 +127,7 @@ package enum RunFilter: Hashable, Sendable {
     package static let unfinishedState = "unfinished"
     /// The states of runs without an outcome.
     package static let unfinishedStates = [
-        "running", "waiting_for_lock", "waiting_for_approval", "in_doubt", "paused", "stopped",
+        "running", "waiting_for_lock", "waiting_for_approval", "waiting_for_answer", "in_doubt", "paused", "stopped",
     ]
 
     /// Every run without an outcome, oldest first.

@@ -182,7 +182,7 @@ struct SpanBuilder: Sendable {
 
     /// Returns the running step whose key is the longest prefix of this one, such as `roll` for `roll[2]/restart`.
     private func parent(of key: StepKey) -> StepKey? {
-        var rest = key.text.trimmingPrefix("undo/")
+        var rest = key.text.trimmingPrefix(StepKey.cleanupPrefix).trimmingPrefix("undo/")
         while let end = rest.lastIndex(where: { $0 == "/" || $0 == "[" }) {
             rest = rest[..<end]
             if self.steps[StepKey(String(rest))] != nil {
@@ -209,7 +209,13 @@ struct SpanBuilder: Sendable {
             Attribute("selfheal.approvals_needed", gate.needed),
         ]
         let id = self.trace.spanID("approval \(gate.step)")
-        self.gates[gate.step] = self.span("approval", id: id, under: gate.step, at: moment, attributes)
+        self.gates[gate.step] = self.span(
+            gate.kind == .approval ? "approval" : "question",
+            id: id,
+            under: gate.step,
+            at: moment,
+            attributes
+        )
     }
 
     // MARK: Commands and requests

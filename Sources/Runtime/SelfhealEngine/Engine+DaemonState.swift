@@ -55,7 +55,9 @@ extension Engine {
                 run.hasLeftDoubt = summary.state == RunState.endedInDoubt.rawValue
                 run.locks = summary.locks
                 run.isResumed = !isOver
-                run.isWaiting = [.waitingForApproval, .inDoubt, .paused].contains(RunState(rawValue: summary.state))
+                run.isWaiting = [.waitingForApproval, .waitingForAnswer, .inDoubt, .paused].contains(
+                    RunState(rawValue: summary.state)
+                )
                 return run
             }
         for index in runs.indices where runs[index].isWaiting {

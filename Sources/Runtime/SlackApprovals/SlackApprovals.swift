@@ -103,16 +103,17 @@ package struct SlackApprovals: Sendable {
         let listed = self.identify(click.user)
         var access = AccessRecord(
             principal: listed ?? Self.stranger(click.user),
-            operation: click.isApproval ? "approve" : "deny"
+            operation: click.decision.command
         )
         access.run = click.ballot.run
+        let noun = click.decision.isAboutApproval ? "vote" : "answer"
         do throws(ControlFailure) {
             let result = try await self.control.recording(access) { (_) async throws(ControlFailure) in
                 try await self.cast(click, as: listed)
             }
-            return ("Your vote was counted", result.text)
+            return ("Your \(noun) was counted", result.text)
         } catch {
-            return ("Your vote was not counted", error.text + (error.help.map { "; \($0)" } ?? ""))
+            return ("Your \(noun) was not counted", error.text + (error.help.map { "; \($0)" } ?? ""))
         }
     }
 
@@ -127,9 +128,9 @@ package struct SlackApprovals: Sendable {
         let request = OperatorRequest.vote(
             run: click.ballot.run,
             step: click.ballot.step,
-            decision: click.isApproval ? .granted : .denied,
+            decision: click.decision,
             digest: click.ballot.digest,
-            comment: click.isApproval ? "" : "rejected in Slack",
+            comment: click.decision == .denied ? "rejected in Slack" : "",
             speakingFor: nil
         )
         return try await self.control.perform(request, as: listed)

@@ -1,11 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Notifications
 import RunPlan
 import RunVocabulary
 
-/// An authenticated click on an Approve or Reject button.
+/// An authenticated click on a button of an approval request or another question.
 struct SlackClick: Hashable, Sendable {
     private static let idLimit = 64
 
@@ -16,7 +17,7 @@ struct SlackClick: Hashable, Sendable {
     /// The thread, if the button is in a reply.
     let thread: String?
     let ballot: SlackBallot
-    let isApproval: Bool
+    let decision: OperatorRequest.VoteDecision
 
     /// Returns `nil` for any other interaction.
     init?(_ payload: JSON, app: ChannelConfiguration.SlackApp) {
@@ -24,7 +25,7 @@ struct SlackClick: Hashable, Sendable {
         guard payload["type"] == "block_actions", let user = payload["user"]?["id"]?.stringValue,
             user.utf8.count <= Self.idLimit,
             let name = action?["action_id"]?.stringValue,
-            [SlackBallot.approveAction, SlackBallot.rejectAction].contains(name),
+            let decision = Self.decision(of: name),
             let value = try? JSON(parsing: action?["value"]?.stringValue ?? ""), let ballot = SlackBallot(value)
         else {
             return nil
@@ -37,6 +38,16 @@ struct SlackClick: Hashable, Sendable {
         self.channel = payload["channel"]?["id"]?.stringValue
         self.thread = isInThread ? message?["thread_ts"]?.stringValue : nil
         self.ballot = ballot
-        self.isApproval = name == SlackBallot.approveAction
+        self.decision = decision
+    }
+
+    private static func decision(of action: String) -> OperatorRequest.VoteDecision? {
+        switch action {
+        case SlackBallot.approveAction: .granted
+        case SlackBallot.rejectAction: .denied
+        case _ where action.hasPrefix(SlackBallot.answerPrefix):
+            OperatorRequest.VoteDecision(rawValue: String(action.dropFirst(SlackBallot.answerPrefix.count)))
+        default: nil
+        }
     }
 }

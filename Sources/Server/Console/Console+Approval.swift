@@ -6,7 +6,7 @@ import HTTPService
 import RunVocabulary
 import WebAPI
 
-/// The approval page, and voting.
+/// The page of an approval, a manual step or a failed step, and voting.
 extension Console {
     /// The number of timeline lines that explain a change.
     private static let changeLimit = 12
@@ -35,6 +35,7 @@ extension Console {
         ]
         var query = shown("step").map { "?step=\($0.percentEncoded)" } ?? ""
         if let gate {
+            fields["isQuestion"] = gate.answers != nil
             fields["gate"] = Self.fields(of: gate, in: visit.form)
             fields["diagnosis"] = run.diagnosis.map { Fields($0) }
             fields["properties"] = Fields(try await self.control.properties(of: .run(id), as: visit.principal))
@@ -42,7 +43,7 @@ extension Console {
         }
         return visit.page(
             "approval",
-            title: "Approve: \(run.summary.title)",
+            title: "\(gate?.heading ?? "Request"): \(run.summary.title)",
             fields,
             live: "runs/\(id)/approval\(query)",
             status: refusal?.httpStatus ?? 200
@@ -59,14 +60,28 @@ extension Console {
             "inputs": gate.inputs.map { Fields($0, in: form) }, "steps": gate.steps.map { Fields($0) },
             "irreversible": gate.steps.filter(\.irreversible).map(\.step).joined(separator: ", "),
             "laterSteps": gate.laterSteps.flatMap { $0.isEmpty ? nil : $0.joined(separator: ", ") },
-            "obstacle": gate.obstacle,
+            "obstacle": gate.obstacle, "heading": gate.heading, "isApproval": gate.answers == nil,
+            "answers": Self.buttons.filter { gate.answers?.contains($0.answer) ?? false }.map { button -> Fields in
+                [
+                    "answer": button.answer, "label": button.label, "style": button.style,
+                    "hasInputs": button.answer == "done",
+                ]
+            },
         ]
     }
+
+    private static let buttons: [(answer: String, label: String, style: String)] = [
+        ("cannot_do", "Cannot do it", "danger"), ("done", "Done", "primary"),
+        ("abort", "Abort", "danger"), ("skip", "Skip", ""), ("retry", "Retry", "primary"),
+    ]
 
     func vote(_ visit: Visit) async throws -> HTTPAnswer {
         let (form, id) = (visit.form, visit[path: "run"])
         guard let decision = OperatorRequest.VoteDecision(rawValue: form["decision"] ?? "") else {
-            throw ControlFailure(.invalid, "the field 'decision' must be 'granted' or 'denied'")
+            throw ControlFailure(
+                .invalid,
+                "the field 'decision' must be granted, denied, done, cannot_do, retry, skip or abort"
+            )
         }
         let request = OperatorRequest.vote(
             run: id,
@@ -75,13 +90,20 @@ extension Console {
             digest: try form.required("digest"),
             comment: form["comment"] ?? "",
             speakingFor: nil,
-            inputs: decision == .granted ? form.typedValues : [:]
+            inputs: decision == .granted || decision == .done ? form.typedValues : [:]
         )
         do throws(ControlFailure) {
             _ = try await self.control.perform(request, as: visit.principal)
         } catch {
             return try await self.approvalPage(visit, refusal: error)
         }
-        return visit.redirect(to: "runs/\(id.percentEncoded)?done=\(decision == .granted ? "approved" : "rejected")")
+        let done = decision == .granted ? "approved" : decision == .denied ? "rejected" : "answered"
+        return visit.redirect(to: "runs/\(id.percentEncoded)?done=\(done)")
+    }
+}
+
+extension GateDetail {
+    var heading: String {
+        self.kind == "manual_step" ? "Manual step" : self.kind == "failure" ? "Decision needed" : "Approve"
     }
 }

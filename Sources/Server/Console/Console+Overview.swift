@@ -22,7 +22,7 @@ extension Console {
         }
         // Each state is read separately, so that many running runs cannot hide one that waits.
         var urgent: [RunEntry] = []
-        for state in ["waiting_for_approval", "paused", "in_doubt", "ended_in_doubt", "stopped"] {
+        for state in ["waiting_for_approval", "waiting_for_answer", "paused", "in_doubt", "ended_in_doubt", "stopped"] {
             urgent += try await runs(state)
         }
         let active = try await runs("unfinished")

@@ -8,7 +8,8 @@ import RunVocabulary
 /// The list of runs, a run's page, acknowledging, cancelling and settling.
 extension Console {
     private static let stateFilters = [
-        "unfinished", "waiting_for_approval", "paused", "in_doubt", "succeeded", "not_needed", "failed", "escalated",
+        "unfinished", "waiting_for_approval", "waiting_for_answer", "paused", "in_doubt", "succeeded", "not_needed",
+        "failed", "escalated",
         "cancelled",
     ]
     /// The number of timeline lines that ``RemoteControl`` returns at once.
@@ -53,6 +54,7 @@ extension Console {
         let gates = run.gates.map { gate -> Fields in
             [
                 "step": gate.step, "count": gate.approvedBy.count, "needed": gate.needed,
+                "question": gate.answers == nil ? nil : gate.heading,
                 "address": "runs/\(id)/approval?step=\(gate.step.percentEncoded)",
             ]
         }
@@ -83,7 +85,9 @@ extension Console {
     /// Returns the state of each entered step, in which a step that waits for a person does not count as running.
     private static func stepStates(of run: RunDetail) -> [String: String] {
         var states = run.steps.mapValues { $0 == "running" && run.summary.outcome != nil ? "interrupted" : $0 }
-        for (key, state) in run.gates.map({ ($0.step, "waiting_for_approval") })
+        for (key, state) in run.gates.map({
+            ($0.step, $0.answers == nil ? "waiting_for_approval" : "waiting_for_answer")
+        })
             + run.doubts.map({ ($0.step, "in_doubt") })
         {
             // A key such as `loop[0]/ask#2` names one visit of the step `ask`.

@@ -67,6 +67,8 @@ package struct Console: Sendable {
             Route("GET", "/runs/{run}", .permission(.read)) { try await self.runPage($0) },
             Route("GET", "/runs/{run}/approval", .permission(.read)) { try await self.approvalPage($0) },
             Route("POST", "/runs/{run}/vote", .permission(.approve)) { try await self.vote($0) },
+            // The requester may answer without the permission to approve, which the service checks.
+            Route("POST", "/runs/{run}/answer", .permission(.read)) { try await self.vote($0) },
             Route("POST", "/runs/{run}/ack", .permission(.approve)) { try await self.acknowledge($0) },
             Route("POST", "/runs/{run}/cancel", .permission(.cancel)) { try await self.cancel($0) },
             Route("POST", "/runs/{run}/pause", .permission(.pause)) { try await self.pause($0) },

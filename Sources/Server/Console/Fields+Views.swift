@@ -9,7 +9,8 @@ extension Fields {
     private static let tones: [String: String] = [
         "up": "good", "succeeded": "good", "not_needed": "good", "proved": "good",
         "running": "busy",
-        "waiting_for_approval": "warn", "waiting_for_lock": "warn", "paused": "warn", "unknown": "warn",
+        "waiting_for_approval": "warn", "waiting_for_answer": "warn", "waiting_for_lock": "warn", "paused": "warn",
+        "unknown": "warn",
         "escalated": "warn",
         "partly_proved": "warn", "refused": "warn", "not_sent": "warn",
         "down": "bad", "failed": "bad", "timed_out": "bad", "in_doubt": "bad", "ended_in_doubt": "bad",
@@ -41,7 +42,7 @@ extension Fields {
             "by": run.requestedBy, "started": Fields.time(run.createdAt),
             "clusters": run.clusters.joined(separator: ", "),
             "took": run.outcome == nil ? nil : Fields.duration(max(0, run.updatedAt - run.createdAt)),
-            "isWaiting": run.state == "waiting_for_approval",
+            "isWaiting": ["waiting_for_approval", "waiting_for_answer"].contains(run.state),
         ]
     }
 

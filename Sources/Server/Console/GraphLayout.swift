@@ -51,7 +51,7 @@ struct GraphLayout {
 
     private func box(_ node: GraphNode) -> Fields {
         let (x, y, state) = (self.left(of: node), self.tops[node.id] ?? 0, self.states[node.id])
-        let label = state == "waiting_for_approval" ? "waiting" : state?.replacing("_", with: " ") ?? node.kind
+        let label = state?.hasPrefix("waiting_for_") == true ? "waiting" : state?.replacing("_", with: " ") ?? node.kind
         let room = max(8, Self.lineLength - label.count - node.depth * 2)
         return [
             "x": x, "y": y, "width": Self.boxWidth - x, "height": Self.boxHeight, "textX": x + 8, "textY": y + 17,
@@ -59,7 +59,7 @@ struct GraphLayout {
             "name": node.name.count > room ? String(node.name.prefix(room - 1)) + "…" : node.name, "label": label,
             "title": node.title.map { "\(node.name): \($0)" } ?? node.name, "isMutating": node.isMutating,
             "state": state.map(Fields.state),
-            "isCurrent": ["running", "waiting_for_approval", "in_doubt"].contains(state),
+            "isCurrent": ["running", "waiting_for_approval", "waiting_for_answer", "in_doubt"].contains(state),
         ]
     }
 

@@ -46,7 +46,7 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
             let result = try await request()
             self = .done(result.text)
             switch result {
-            case .question(_, _, _, let digest, let inputs): (self.digest, self.inputs) = (digest, inputs)
+            case .question(_, _, _, let digest, let inputs, _): (self.digest, self.inputs) = (digest, inputs)
             case .credential(let secret, _): self.credential = secret.reveal()
             case .tokens(let tokens): self.tokens = tokens
             case .status(let report): self.status = report

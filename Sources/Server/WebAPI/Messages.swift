@@ -59,6 +59,39 @@ package struct VoteBody: Hashable, Sendable, Codable {
     }
 }
 
+/// The answer at a manual step or after a failure.
+package struct AnswerBody: Hashable, Sendable, Codable {
+    /// `done` or `cannot_do` at a manual step; `retry`, `skip` or `abort` after a failure.
+    package var answer: String
+    /// The digest of the question that the operator saw, or at least its first 12 digits.
+    package var digest: String
+    package var step: String?
+    package var comment: String?
+    package var inputs: [String: String]?
+
+    package init(
+        answer: String,
+        digest: String,
+        step: String? = nil,
+        comment: String? = nil,
+        inputs: [String: String]? = nil
+    ) {
+        self.answer = answer
+        self.digest = digest
+        self.step = step
+        self.comment = comment
+        self.inputs = inputs
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case answer = "answer"
+        case digest = "digest"
+        case step = "step"
+        case comment = "comment"
+        case inputs = "inputs"
+    }
+}
+
 /// A request to cancel a run.
 package struct CancelBody: Hashable, Sendable, Codable {
     package var reason: String?

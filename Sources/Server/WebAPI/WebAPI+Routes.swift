@@ -178,6 +178,14 @@ extension WebAPI {
                 try await self.confirm(body.request(.denied, in: call[path: "run"]), call)
             },
             .post(
+                "/runs/{run}/answer",
+                "answer",
+                "Answers a manual step or a failed step. Needs 'approve', or 'start' for the run's requester.",
+                rule: .permission(.read)
+            ) { (call, body: AnswerBody) in
+                try await self.confirm(body.request(in: call[path: "run"]), call)
+            },
+            .post(
                 "/runs/{run}/ack",
                 "acknowledge",
                 "Stops the run's pages, without voting.",
@@ -250,6 +258,16 @@ extension RunQuery {
         )
         (self.search, self.node) = (query["search"], query["node"])
         (self.since, self.until) = (query["since"], query["until"])
+    }
+}
+
+extension AnswerBody {
+    fileprivate func request(in run: String) throws(ControlFailure) -> OperatorRequest {
+        guard let decision = OperatorRequest.VoteDecision(rawValue: self.answer), !decision.isAboutApproval else {
+            throw ControlFailure(.invalid, "'answer' must be done, cannot_do, retry, skip or abort")
+        }
+        return VoteBody(digest: self.digest, step: self.step, comment: self.comment, inputs: self.inputs)
+            .request(decision, in: run)
     }
 }
 

@@ -47,6 +47,9 @@ static const cpages_file files[] = {
 {"console/properties.mustache", (const unsigned char[]){
 #embed "../../../console/properties.mustache" suffix(,)
 0}},
+{"console/question.mustache", (const unsigned char[]){
+#embed "../../../console/question.mustache" suffix(,)
+0}},
 {"console/retry.mustache", (const unsigned char[]){
 #embed "../../../console/retry.mustache" suffix(,)
 0}},
@@ -88,6 +91,12 @@ static const cpages_file files[] = {
 0}},
 {"docs/language/choose.md", (const unsigned char[]){
 #embed "../../../docs/language/choose.md" suffix(,)
+0}},
+{"docs/language/cleanup.md", (const unsigned char[]){
+#embed "../../../docs/language/cleanup.md" suffix(,)
+0}},
+{"docs/language/confirm.md", (const unsigned char[]){
+#embed "../../../docs/language/confirm.md" suffix(,)
 0}},
 {"docs/language/expressions.md", (const unsigned char[]){
 #embed "../../../docs/language/expressions.md" suffix(,)

@@ -134,6 +134,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0270.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0271.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0272.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0273.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0301.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0302.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0303.md" suffix(, 0,)

@@ -8,6 +8,8 @@ package import RunVocabulary
 package struct SlackBallot: Hashable, Sendable {
     package static let approveAction = "selfheal_approve"
     package static let rejectAction = "selfheal_reject"
+    /// The start of the other buttons' actions, which end with their answer.
+    package static let answerPrefix = "selfheal_answer_"
 
     package let run: String
     package let step: String
@@ -62,7 +64,7 @@ struct SlackMessage {
         if let buttons {
             self.blocks.append([
                 "type": "actions",
-                "elements": .array(obstacle == nil ? [buttons.approve, buttons.reject] : [buttons.reject]),
+                "elements": .array(obstacle == nil ? buttons : buttons.suffix(1)),
             ])
         }
         if let link = summary.link {
@@ -103,9 +105,17 @@ struct SlackMessage {
         ["type": "plain_text", "text": .string(text.shortened(to: limit)), "emoji": false]
     }
 
-    /// Returns the reason why a request has no Approve button.
+    /// Returns the reason why a request has only its last button, which declines it.
     private static func obstacle(toApproving summary: NoticeSummary) -> String? {
         let place = summary.link == nil ? "with the command below" : "on the approval page"
+        guard summary.notice.answers == nil else {
+            let place = summary.link == nil ? "with a command below" : "in Selfheal"
+            if summary.notice.hasInputs {
+                return "This step needs input values. Confirm it \(place)."
+            }
+            return summary.body.utf8.count > self.sectionLimit
+                ? "This text is too long for Slack. Answer \(place)." : nil
+        }
         if summary.notice.hasInputs {
             return "This approval needs input values. Approve it \(place)."
         }
@@ -114,7 +124,7 @@ struct SlackMessage {
             ? "This request is too long for Slack. Approve it \(place)." : nil
     }
 
-    private static func buttons(for summary: NoticeSummary) -> (approve: JSON, reject: JSON)? {
+    private static func buttons(for summary: NoticeSummary) -> [JSON]? {
         guard summary.notice.kind == .approvalRequest, let step = summary.notice.step,
             let digest = summary.notice.digest
         else {
@@ -122,20 +132,31 @@ struct SlackMessage {
         }
         let value = SlackBallot(run: summary.notice.run, step: step, digest: digest).json.text
         guard value.utf8.count <= self.valueLimit else { return nil }
-        func button(_ label: String, _ action: String, style: JSON) -> JSON {
+        func button(_ label: String, _ action: String, style: JSON?) -> JSON {
             let confirmation: JSON = [
-                "title": self.plain("\(label) this request?"),
+                "title": self.plain(summary.notice.answers == nil ? "\(label) this request?" : "\(label)?"),
                 "text": self.plain(summary.notice.title + " (\(step))", limit: 300),
                 "confirm": self.plain(label), "deny": self.plain("Back"),
             ]
+            let members: [(String, JSON?)] = [
+                ("type", "button"), ("text", self.plain(label)), ("action_id", .string(action)),
+                ("value", .string(value)), ("style", style), ("confirm", confirmation),
+            ]
+            return .object(members.compactMap { name, value in value.map { JSONMember(name, $0) } })
+        }
+        guard let answers = summary.notice.answers else {
             return [
-                "type": "button", "text": self.plain(label), "action_id": .string(action), "value": .string(value),
-                "style": style, "confirm": confirmation,
+                button("Approve", SlackBallot.approveAction, style: "primary"),
+                button("Reject", SlackBallot.rejectAction, style: "danger"),
             ]
         }
-        return (
-            button("Approve", SlackBallot.approveAction, style: "primary"),
-            button("Reject", SlackBallot.rejectAction, style: "danger")
-        )
+        return self.answerButtons.filter { answers.contains($0.answer) }.map {
+            button($0.label, SlackBallot.answerPrefix + $0.answer, style: $0.style.map(JSON.string))
+        }
     }
+
+    private static let answerButtons: [(answer: String, label: String, style: String?)] = [
+        ("done", "Done", "primary"), ("cannot_do", "Cannot do it", "danger"), ("retry", "Retry", "primary"),
+        ("skip", "Skip", nil), ("abort", "Abort", "danger"),
+    ]
 }

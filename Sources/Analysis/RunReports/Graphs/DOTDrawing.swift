@@ -94,6 +94,7 @@ package struct DOTDrawing {
                 Self.colour(of: effect),
                 ", peripheries=2, penwidth=1.5"
             )
+        case .manualStep: return attributes("parallelogram", "confirm", "#fff2a8", "")
         case .gate(let needed): return attributes("hexagon", "approve: \(needed)", "#fff2a8", ", penwidth=2")
         case .choice:
             return "shape=diamond, label=\(Self.quoted(node.name)), fillcolor=\"#f0e6fa\", margin=\"0.02,0.02\""

@@ -71,6 +71,7 @@ package struct MermaidDrawing {
         switch node.kind {
         case .probeStep(let verb), .plain(let verb): return "\(id)[\(label(verb))]"
         case .act(let effect): return "\(id)[[\(label("run: \(effect.rawValue)"))]]:::act"
+        case .manualStep: return "\(id)[/\(label("confirm"))/]:::gate"
         case .gate(let needed): return "\(id){{\(label("approve: \(needed)"))}}:::gate"
         case .choice: return "\(id){\(label("choose"))}"
         case .loop(let elements): return "\(id)[/\(label("for_each \(elements)"))/]"

@@ -49,6 +49,7 @@ extension PlanDrawing {
         case .probeStep(let verb), .plain(let verb): (verb, false)
         case .act(let effect): (effect.rawValue, true)
         case .gate: ("approve", false)
+        case .manualStep: ("confirm", false)
         case .choice: ("choose", false)
         case .loop: ("for_each", false)
         case .call(_, let effects): ("call", !effects.isEmpty)

@@ -21,7 +21,7 @@ package struct PlanDrawing {
         let id: String
         let name: String
         let title: String?
-        /// The step's condition and a description of its undo.
+        /// The step's condition and descriptions of its undo, its cleanup and its questions.
         var remarks: [String] = []
         let kind: Kind
     }
@@ -31,6 +31,7 @@ package struct PlanDrawing {
         case probeStep(verb: String)
         case act(EffectClass)
         case gate(needed: Int)
+        case manualStep
         case choice
         case loop(of: String)
         /// A call, with the effects of the called runbook's steps in order of increasing severity.
@@ -146,7 +147,11 @@ private struct Drawer {
     private func remarks(on state: PlanState) -> [String] {
         let when = state.when.map { "when \($0.text.shortened(to: Self.labelLimit))" }
         let undo = state.undo.map { "its undo \(self.effects(in: [$0]).last?.rawValue ?? EffectClass.reads.rawValue)" }
-        return [when, undo].compactMap { $0 }
+        let cleanup = state.cleanup.map {
+            "its cleanup \(self.effects(in: [$0]).last?.rawValue ?? EffectClass.reads.rawValue)"
+        }
+        let asks = (state.asks ?? []).map { "if \($0.outcomes.first?.rawValue ?? ""), asks \($0.from.text)" }
+        return [when, undo, cleanup].compactMap { $0 } + asks
     }
 
     private func kind(of action: PlanAction) -> PlanDrawing.Kind {
@@ -159,6 +164,7 @@ private struct Drawer {
             .plain(verb: "parallel, \(parallel.join.needed(of: parallel.branches.count)) of \(parallel.branches.count)")
         case .call(let call): .call(runbook: call.runbook, effects: self.effects(in: action.regions))
         case .approve(let gate): .gate(needed: gate.needed)
+        case .confirm: .manualStep
         case .choose: .choice
         case .forEach(let loop): .loop(of: "\(loop.name) in \(loop.elements.text.shortened(to: Self.labelLimit))")
         case .notify: .notify
@@ -178,6 +184,7 @@ private struct Drawer {
                 case .request(let request): effects.insert(request.fullEffect)
                 default: waiting += state.action.regions
                 }
+                waiting += state.cleanup.map { [$0] } ?? []
             }
         }
         return EffectClass.bySeverity.filter { $0.isMutating && effects.contains($0) }
@@ -189,7 +196,7 @@ private struct Drawer {
         case .forEach(let loop): [("for each \(loop.name)", loop.body)]
         case .parallel(let parallel): parallel.branches.map { ($0.name, $0.body) }
         // A called runbook is drawn separately, from its own file.
-        case .probe, .wait, .run, .request, .approve, .notify, .choose, .call, .set, .pause, .finish: []
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .call, .set, .pause, .finish: []
         }
     }
 }
@@ -218,7 +225,7 @@ extension PlanState {
                 arrows.append(DrawnRoute(destination: unknown, label: "unknown", isProblem: true))
             }
             return arrows
-        case .probe, .wait, .run, .request, .approve, .notify, .parallel, .forEach, .call, .set, .pause:
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .parallel, .forEach, .call, .set, .pause:
             return self.outcomeArrows
         }
     }

@@ -33,7 +33,7 @@ extension SimulatedCluster {
             let report = CommandReport(.notSent(reason: "no connection to \(target) within \(limit)"))
             return CommandBehavior(length: limit, report: report, happens: false)
         }
-        let site = CommandSite(step: act.step.stepName, target: act.target)
+        let site = CommandSite(step: act.step.scenarioName(inPlanWithCleanup: self.hasCleanup), target: act.target)
         let verb = self.verb(of: act)
         let commandOverride = self.takeCommandOverride(at: site, verb: verb) { _ in true }
         switch commandOverride?.kind {

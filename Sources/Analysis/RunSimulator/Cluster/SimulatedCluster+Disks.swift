@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunCore
+import RunPlan
 import RunVocabulary
 import RunbookSource
 
@@ -16,7 +17,8 @@ struct Retention: Hashable, Sendable {
 extension SimulatedCluster {
     /// Applies what the scenario says that a step's command does.
     mutating func applyScript(of act: Action) {
-        guard let script = self.scripts.first(where: { StepName($0.step.value) == act.step.stepName }) else {
+        let step = act.step.scenarioName(inPlanWithCleanup: self.hasCleanup)
+        guard let script = self.scripts.first(where: { StepName($0.step.value) == step }) else {
             return
         }
         switch script.effect {

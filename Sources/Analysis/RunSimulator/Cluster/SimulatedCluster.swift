@@ -49,6 +49,8 @@ package struct SimulatedCluster: Sendable {
     var commandOverrides: [Scenario.CommandOverride]
     /// How many commands each step has run on each target.
     var attempts: [CommandSite: Int] = [:]
+    /// Whether the plan has cleanups, whose commands a scenario names `cleanup/STEP`.
+    var hasCleanup = false
     let answers: [Scenario.Answer]
     let scripts: [Scenario.Script]
     let controllerSeats: [(place: Place, id: Int)]

@@ -78,7 +78,7 @@ extension PlanAction {
         case .wait(let action): return [action.probe]
         case .run: return verified
         case .request(let action): return [.http(HTTPProbeSpec(url: action.url, port: nil, path: nil))] + verified
-        case .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: return []
+        case .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: return []
         }
     }
 }

@@ -152,12 +152,17 @@ extension KeyTable {
                 "answer",
                 .word(of: Scenario.Person.Answer.self),
                 default: Scenario.Person.Answer.grant,
-                "The person's answer."
+                "The person's answer. At a manual step, grant means done and deny means that they cannot do it."
             ),
             Key(
                 "at_gates",
                 .map(.word(of: Scenario.Person.Answer.self)),
                 "The person's answers that differ from 'answer', by the gate's step id."
+            ),
+            Key(
+                "if_asked",
+                .oneOrList(.word(of: Scenario.Person.Choice.self)),
+                "The person's answers when failed steps ask, in order. The last one repeats. Defaults to abort."
             ),
             Key("after", .distribution, "The time from the opening of a gate to the answer. Defaults to 1m."),
             Key("inputs", .map(.text), "The values that the person gives to the inputs of gates, by name."),

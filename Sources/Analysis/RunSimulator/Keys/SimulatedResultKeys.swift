@@ -22,7 +22,7 @@ extension KeyTable {
             Key(
                 "step",
                 .nonEmptyString,
-                "A 'run' step, or a 'probe' or 'wait' step with 'ssh'. Defaults to any 'run' step."
+                "A 'run' step, 'cleanup/STEP' for its cleanup, or a 'probe' or 'wait' step with 'ssh'. Defaults to any 'run' step."
             ),
             Key("on", .nameList, "The targets. With 'step' it defaults to all targets and local commands."),
             Key("while", .conditions, "The entry applies only while the node is in all of these states."),

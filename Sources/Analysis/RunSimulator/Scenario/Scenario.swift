@@ -295,6 +295,13 @@ extension Scenario {
             case never
         }
 
+        /// An answer to the question after a failure.
+        enum Choice: String, Hashable, Sendable, CaseIterable {
+            case retry
+            case skip
+            case abort
+        }
+
         struct GateAnswer: Hashable, Sendable {
             var step: Spanned<String>
             var answer: Answer
@@ -305,6 +312,8 @@ extension Scenario {
         package var answer: Answer
         /// The gates at which the answer differs.
         var atGates: [GateAnswer] = []
+        /// The answers to the successive questions after failures, of which the last one repeats.
+        var ifAsked: [Choice] = [.abort]
         /// The delay after the gate opens.
         package var after: DurationDistribution
         var inputs: [GivenValue] = []

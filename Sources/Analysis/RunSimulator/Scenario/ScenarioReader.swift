@@ -308,6 +308,12 @@ package struct ScenarioReader {
                 Scenario.Person.GateAnswer(step: Spanned(pair.key.text, at: pair.key.span), answer: $0)
             }
         }
+        if let node = fields.take("if_asked") {
+            let choices: [Scenario.Person.Choice] = (node.sequence ?? [node]).compactMap {
+                self.word($0, for: "if_asked", fields)
+            }
+            person.ifAsked = choices.isEmpty ? person.ifAsked : choices
+        }
         person.chance = fields.chance()
         person.inputs = self.values(fields.named("inputs"), fields)
         return person

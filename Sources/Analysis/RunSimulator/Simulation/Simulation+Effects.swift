@@ -43,7 +43,7 @@ extension Simulation {
         let (ticket, refusal) = self.admit(act)
         if let refusal {
             self.note(.note, step: act.step, target: act.target, "a guard rail refuses '\(act.line)': \(refusal)")
-            let report = CommandReport(.notSent(reason: refusal))
+            let report = CommandReport.refused(because: refusal)
             self.acts[act.effect] = RunningAction(
                 act: act,
                 ticket: ticket,
@@ -66,7 +66,9 @@ extension Simulation {
             performance.report.standardOutput = text
             performance.assumedFields.subtract(["stdout", "body", "json", "outputs"])
         }
-        if !performance.assumedFields.isEmpty, !act.step.text.hasPrefix("undo/") {
+        if !performance.assumedFields.isEmpty, !act.step.text.hasPrefix("undo/"),
+            !act.step.isCleanup(inPlanWithCleanup: self.clusterState.hasCleanup)
+        {
             self.assumedFields[act.step.stepName, default: []].formUnion(performance.assumedFields)
         }
         var inProgress = RunningAction(
@@ -118,10 +120,8 @@ extension Simulation {
 
     private mutating func open(_ gate: Gate) {
         self.gates[gate.step] = gate
-        let from = gate.from.map(\.text).joined(separator: ", ")
         let deadline = gate.deadline.elapsed(since: self.now)
-        let votes = gate.needed == 1 ? "1 approval" : "\(gate.needed) approvals"
-        self.note(.gate, step: gate.step, "waiting for \(votes) from \(from) (timeout \(deadline)): \(gate.message)")
+        self.note(.gate, step: gate.step, "waiting for \(gate.awaited) (timeout \(deadline)): \(gate.message)")
         for person in self.scenario.people.map({ $0.answering(at: gate.step.stepName) })
         where person.answer != .never && person.mayAnswer(gate) && self.generator.happens(person.chance) {
             let moment = self.now + self.generator.length(in: person.after)
@@ -137,12 +137,27 @@ extension Simulation {
         let vote = Vote(
             person: person.name,
             roles: person.roles,
-            decision: person.answer == .deny ? .denied : .granted,
+            decision: self.decision(of: person, at: gate),
             digest: gate.digest,
             comment: "",
             inputs: self.inputs(of: person, at: gate)
         )
         self.handle(.voted(step, vote, at: self.now))
+    }
+
+    private mutating func decision(of person: Scenario.Person, at gate: Gate) -> Vote.Decision {
+        switch gate.kind {
+        case .approval: return person.answer == .deny ? .denied : .granted
+        case .manualStep: return person.answer == .deny ? .cannotDo : .done
+        case .failure:
+            let earlier = self.answerCounts[person.name, default: 0]
+            self.answerCounts[person.name] = earlier + 1
+            switch person.ifAsked[min(earlier, person.ifAsked.count - 1)] {
+            case .retry: return .retry
+            case .skip: return .skip
+            case .abort: return .abort
+            }
+        }
     }
 
     private mutating func notify(_ notice: Notice) {
@@ -172,6 +187,8 @@ extension Simulation {
         case .halted(let key, let reason): self.note(.note, step: key, "stopping early: \(reason)")
         case .cleanupStopped(let key, let reason, _): self.note(.note, step: key, "escalating: \(reason)")
         case .chose(let key, let branch): self.choice = (key, branch)
+        case .voteCounted(let key, let vote, _, _) where !vote.decision.isAboutApproval:
+            self.note(.gate, step: key, vote.decision.text(by: vote.person.text) + vote.inputsText)
         case .voteCounted(let key, let vote, let have, let needed):
             self.note(.gate, step: key, "\(vote.person) approves\(vote.inputsText) (\(have) of \(needed))")
         case .inDoubt(let key, let target, let reason):
@@ -253,11 +270,12 @@ extension Scenario.Person {
     }
 
     fileprivate func mayAnswer(_ gate: Gate) -> Bool {
-        gate.from.contains { approver in
-            switch approver {
-            case .role(let role): self.roles.contains(role)
-            case .person(let name): self.name == name
+        gate.from.isEmpty
+            || gate.from.contains { approver in
+                switch approver {
+                case .role(let role): self.roles.contains(role)
+                case .person(let name): self.name == name
+                }
             }
-        }
     }
 }

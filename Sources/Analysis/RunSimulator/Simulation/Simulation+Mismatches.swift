@@ -8,8 +8,14 @@ import RunbookSource
 /// Finds the entries of a scenario that do not fit the runbook's steps.
 extension Simulation {
     func strayMishaps() -> [Diagnostic] {
-        let names = self.plan.states.filter { $0.state.action.acting != nil }.map(\.state.step.text)
-        let states = self.plan.states.map(\.state)
+        let states = self.plan.states.map { id, state in
+            var named = state
+            if self.plan[id.region].role == .cleanup {
+                named.step = StepName(StepKey.cleanupPrefix + state.step.text)
+            }
+            return named
+        }
+        let names = states.filter { $0.action.acting != nil }.map(\.step.text)
         let commands = states.filter { if case .run = $0.action { true } else { false } }.map(\.step.text)
         let probes = states.filter { $0.action.sshProbe != nil }.map(\.step.text)
         let commandOverrides = self.scenario.commandOverrides.compactMap { commandOverride -> Diagnostic? in
@@ -50,7 +56,7 @@ extension Simulation {
     /// Computed choices are checked when the person votes.
     private func strayInputs() -> [Diagnostic] {
         let inputs = self.plan.states.flatMap { entry -> [ApprovalInput] in
-            if case .approve(let gate) = entry.state.action { gate.inputs ?? [] } else { [] }
+            entry.state.action.gate?.inputs ?? []
         }
         let types = inputs.map { ($0.name, $0.valuesFrom == nil ? $0.type : DeclaredType(.string)) }
         return self.scenario.people.flatMap(\.inputs).compactMap { $0.mismatch(with: types, "input") }

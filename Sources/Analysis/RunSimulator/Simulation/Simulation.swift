@@ -91,6 +91,8 @@ package struct Simulation {
     var givenObservations: [NodeName: [String: Fact]] = [:]
     var acts: [EffectID: RunningAction] = [:]
     var gates: [StepKey: Gate] = [:]
+    /// The number of questions after failures that each person has answered.
+    var answerCounts: [PersonName: Int] = [:]
     private var escalations = SimulatedEscalations()
     var timeline: [TimelineEntry] = []
     var path: [StepKey] = []
@@ -138,6 +140,7 @@ package struct Simulation {
         self.seed = seed
         self.parameters = parameters
         self.clusterState = SimulatedCluster(scenario, seed: seed)
+        self.clusterState.hasCleanup = plan.hasCleanup
         self.generator = SplitMix64(seed: ~seed)
         self.monitored = MonitoredNodes(self.clusterState.inventory)
         self.monitor = HealthModel(downAfter: scenario.monitors.downAfter, upAfter: scenario.monitors.upAfter)
@@ -450,7 +453,7 @@ package struct Simulation {
         let doubts = machine.doubts.map { doubt in
             "an operator to settle \(doubt.step)\(doubt.target.map { " on \($0)" } ?? "")"
         }
-        let gates = machine.openGates.map { "approval at \($0.gate.step)" }
+        let gates = machine.openGates.map { "\($0.gate.kind.noun) at \($0.gate.step)" }
         let acts = machine.inFlight.map { "\($0.summary) on \($0.target?.text ?? "this machine")" }
         let all = doubts + gates + acts
         return all.isEmpty ? machine.runningSteps.suffix(1).map { "step \($0)" } : all

@@ -93,7 +93,7 @@ extension PlanState {
         case .forEach(let action): expressions.append(action.elements)
         case .call(let action): expressions += action.arguments.map { $0.value }
         case .pause(let length): expressions.append(length)
-        case .approve(let action): expressions += (action.inputs ?? []).map(\.valuesFrom)
+        case .approve(let action), .confirm(let action): expressions += (action.inputs ?? []).map(\.valuesFrom)
         case .notify, .parallel, .set, .finish: break
         }
         if case .ssh(let words, _) = self.action.sshProbe {

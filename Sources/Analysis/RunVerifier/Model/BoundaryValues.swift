@@ -92,7 +92,7 @@ struct BoundaryValues: Sendable {
                 self.name(value.name, self.term(value.value.cel.root))
             }
         case .forEach(let action): self.name(action.name, self.term(action.elements.cel.root))
-        case .probe, .wait, .run, .request, .approve, .notify, .choose, .parallel, .pause, .finish: break
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .parallel, .pause, .finish: break
         }
     }
 

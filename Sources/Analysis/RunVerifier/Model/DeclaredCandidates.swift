@@ -32,7 +32,7 @@ struct DeclaredCandidates: Sendable {
     /// Computed choices count as one per node, which is what they usually are.
     func isCutShort(_ state: PlanState) -> Bool {
         var values = (state.outputs ?? []).map { ($0.name, $0.type) }
-        if case .approve(let gate) = state.action {
+        if let gate = state.action.gate {
             let computed = DeclaredType(.choice, values: self.nodes.map(\.name.text))
             values += (gate.inputs ?? []).map { ($0.name, $0.valuesFrom == nil ? $0.type : computed) }
         }

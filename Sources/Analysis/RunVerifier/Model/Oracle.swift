@@ -208,7 +208,7 @@ extension PlanState {
         case .run(let action): action.targets.map { [$0.nodes] } ?? []
         case .forEach(let action): [action.elements]
         case .call(let action): action.arguments.map(\.value)
-        case .approve(let action): action.inputs?.compactMap(\.valuesFrom) ?? []
+        case .approve(let action), .confirm(let action): action.inputs?.compactMap(\.valuesFrom) ?? []
         case .request, .notify, .choose, .parallel, .set, .pause, .finish: []
         }
     }
@@ -221,7 +221,7 @@ extension PlanState {
         case .run(let action): all += action.verify.map { [$0.expect] } ?? []
         case .set(let values): all += values.map(\.value)
         case .request(let action): all += action.verify.map { [$0.expect] } ?? []
-        case .probe, .approve, .notify, .parallel, .forEach, .call, .pause, .finish: break
+        case .probe, .approve, .confirm, .notify, .parallel, .forEach, .call, .pause, .finish: break
         }
         return all
     }

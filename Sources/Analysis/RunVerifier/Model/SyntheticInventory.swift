@@ -294,7 +294,7 @@ extension PlanAction {
         case .probe(let action): action.targets
         case .wait(let action): action.targets
         case .run(let action): action.targets
-        case .request, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
+        case .request, .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
         }
     }
 }

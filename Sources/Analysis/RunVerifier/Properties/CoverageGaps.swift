@@ -92,7 +92,7 @@ struct CoverageGaps {
     private func isStuck(_ state: PlanState) -> Bool {
         switch state.action {
         case .probe, .wait, .run, .request, .pause: break
-        case .approve, .notify, .choose, .parallel, .forEach, .call, .set, .finish: return false
+        case .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .finish: return false
         }
         let outcomes = self.exploration.decisions.outcomes[state.step] ?? []
         return !outcomes.isEmpty && !outcomes.contains { state.routes.destination(of: $0) == state.routes.succeeded }

@@ -22,7 +22,7 @@ extension Plan {
     }
 
     private func next(after id: StateID, _ state: PlanState) -> [StateID] {
-        let inside = state.action.regions.flatMap { region in
+        let inside = (state.action.regions + [state.cleanup].compactMap { $0 }).flatMap { region in
             self[region].states.indices.map { StateID(region: region, index: $0) }
         }
         return state.destinations.map { StateID(region: id.region, index: $0) } + inside
@@ -36,7 +36,7 @@ extension PlanAction {
     var onlyNotifiesOrFinishes: Bool {
         switch self {
         case .notify, .finish: true
-        case .probe, .wait, .run, .request, .approve, .choose, .parallel, .forEach, .call, .set, .pause: false
+        case .probe, .wait, .run, .request, .approve, .confirm, .choose, .parallel, .forEach, .call, .set, .pause: false
         }
     }
 }

@@ -160,7 +160,9 @@ struct PropertyMonitor: Hashable, Sendable {
     mutating func take(_ note: RunNote, _ rules: PropertyRules) -> [Finding] {
         switch note {
         case .entered(let key, _, _):
-            if self.isNotifiedSinceWork, rules.role(of: rules.places.step(key))?.isWork ?? false, !key.isFinal {
+            if self.isNotifiedSinceWork, rules.role(of: rules.places.step(key))?.isWork ?? false,
+                !rules.places.isFinal(key)
+            {
                 self.isNotifiedSinceWork = false
             }
             return self.judge(key, maySkip: false, rules)
@@ -216,7 +218,7 @@ struct PropertyMonitor: Hashable, Sendable {
         guard outcome != .skipped, outcome != .cancelled, !key.isUndo, let role = rules.role(of: step) else {
             return
         }
-        if role.mayFailSilently, outcome != .succeeded, !key.isFinal {
+        if role.mayFailSilently, outcome != .succeeded, !rules.places.isFinal(key) {
             // A notification from another branch during this step was not about this step's failure.
             self.isNotifiedSinceWork = false
         }
@@ -286,11 +288,12 @@ struct PropertyMonitor: Hashable, Sendable {
                 break
             }
         }
-        if act.effectClass.endangersData, !self.grants.contains(where: act.step.undone.hasPrefix) {
+        let owner = rules.places.owner(ofCleanup: act.step)
+        if act.effectClass.endangersData, !self.grants.contains(where: (owner ?? act.step).undone.hasPrefix) {
             let what = self.grants.isEmpty ? "anything" : "this iteration"
             let text = "no approver had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
-        } else if act.effectClass.endangersData, self.isRefused, !act.step.isUndo {
+        } else if act.effectClass.endangersData, self.isRefused, !act.step.isUndo, owner == nil {
             let text = "the last approval request before '\(act.summary)' (\(act.effectClass.rawValue)) was not granted"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
         }

@@ -218,7 +218,7 @@ extension PlanAction {
 
     fileprivate var isWork: Bool {
         switch self {
-        case .probe, .wait, .run, .request, .approve, .call, .pause: true
+        case .probe, .wait, .run, .request, .approve, .confirm, .call, .pause: true
         case .notify, .choose, .parallel, .forEach, .set, .finish: false
         }
     }

@@ -148,6 +148,9 @@ struct StaticPaths {
         if let undo = state.undo {
             self.walk(undo, &scope)
         }
+        if let cleanup = state.cleanup {
+            self.walk(cleanup, &scope)
+        }
     }
 
     private static func branches(of action: ChooseAction, _ scope: Scope) -> [Destination] {

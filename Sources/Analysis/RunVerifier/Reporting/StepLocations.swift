@@ -8,7 +8,7 @@ import RunVocabulary
 /// Maps step keys to steps and their source positions, which include the runbook's name for a called runbook.
 ///
 /// A called runbook may reuse its caller's step names, so its steps are qualified by their calls, as in
-/// `restart/check`.
+/// `restart/check`. A cleanup is a step of its own, such as `cleanup/drain`.
 struct StepLocations: Sendable {
     struct Spot: Hashable, Sendable {
         var runbook: String?
@@ -21,9 +21,11 @@ struct StepLocations: Sendable {
     private(set) var plan: Plan
     private var spots: [StepName: Spot] = [:]
     private var calls: Set<StepName> = []
+    private let hasCleanup: Bool
 
     init(_ plan: Plan) {
         self.plan = plan
+        self.hasCleanup = plan.hasCleanup
         for region in [Plan.main, plan.onFailure, plan.finally].compactMap({ $0 }) {
             self.add(region, behind: "", of: nil)
         }
@@ -45,6 +47,9 @@ struct StepLocations: Sendable {
             if let undo = state.undo {
                 self.add(undo, behind: prefix, of: runbook)
             }
+            if let cleanup = state.cleanup {
+                self.add(cleanup, behind: StepKey.cleanupPrefix + prefix, of: runbook)
+            }
         }
     }
 
@@ -54,14 +59,28 @@ struct StepLocations: Sendable {
 
     /// Returns the key's step, or for an undo the step that it undoes.
     func step(_ key: StepKey) -> StepName {
-        self.calls.isEmpty ? key.stepName : self.names(key).last ?? key.stepName
+        if let owner = self.owner(ofCleanup: key) {
+            return StepName(StepKey.cleanupPrefix + self.step(owner).text)
+        }
+        return self.calls.isEmpty ? key.stepName : self.names(key).last ?? key.stepName
+    }
+
+    /// Returns the step that a cleanup belongs to, or `nil` for another key.
+    func owner(ofCleanup key: StepKey) -> StepKey? {
+        key.isCleanup(inPlanWithCleanup: self.hasCleanup)
+            ? StepKey(String(key.text.dropFirst(StepKey.cleanupPrefix.count))) : nil
+    }
+
+    /// Whether the step belongs to `finally` or is a cleanup.
+    func isFinal(_ key: StepKey) -> Bool {
+        key.text.hasPrefix("finally/") || self.owner(ofCleanup: key) != nil
     }
 
     /// Returns the step and its enclosing steps, outermost first.
     ///
-    /// An undo belongs to none.
+    /// An undo or a cleanup belongs to none.
     func steps(_ key: StepKey) -> [StepName] {
-        key.isUndo ? [] : self.names(key)
+        key.isUndo || self.owner(ofCleanup: key) != nil ? [] : self.names(key)
     }
 
     private func names(_ key: StepKey) -> [StepName] {
@@ -97,10 +116,5 @@ extension StepKey {
     /// The key of the step that it undoes, or its own.
     var undone: Substring {
         self.text.dropFirst(self.isUndo ? "undo/".count : 0)
-    }
-
-    /// Whether it belongs to `finally`.
-    var isFinal: Bool {
-        self.text.hasPrefix("finally/")
     }
 }

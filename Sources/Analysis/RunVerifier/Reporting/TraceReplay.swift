@@ -116,7 +116,8 @@ struct TraceReplay {
             if self.runState.asks[ask].act?.isDone(with: status) ?? false {
                 self.complete(ask)
             }
-        case .started, .resumed, .cancelled, .answer, .began, .granted, .denied, .notified, .timer, .limit, .deadline,
+        case .started, .resumed, .cancelled, .answer, .began, .granted, .denied, .answered, .notified, .timer, .limit,
+            .deadline,
             .settled, .triggerResolved:
             break
         }
@@ -203,19 +204,26 @@ struct TraceReplay {
         case .granted(let ask, let index):
             let inputs = self.runState.inputs(at: ask, self.explorer.setting.oracle)[index]
             let values = inputs.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ", ")
+            let isManual = if case .gate(let gate) = self.runState.asks[ask] { gate.kind == .manualStep } else { false }
             self.addLine(
-                "an approver approves\(inputs.isEmpty ? "" : " with \(values)")",
+                "\(isManual ? "an operator confirms" : "an approver approves")\(inputs.isEmpty ? "" : " with \(values)")",
                 line: self.openLine,
                 importance: 4
             )
+        case .answered(_, let decision):
+            self.addLine(decision.text(by: "an operator"), line: self.openLine, importance: 4)
         case .denied: self.addLine("an approver denies", line: self.openLine, importance: 4)
         case .notified(_, let isDelivered):
             if !isDelivered {
                 self.addLine("the notification is lost", importance: 5, isInjectedFault: true)
             }
         case .timer:
-            if !self.runState.machine.openGates.isEmpty {
-                self.addLine("the approval times out", line: self.openLine, importance: 4)
+            if let gate = self.runState.machine.openGates.first?.gate {
+                self.addLine(
+                    "the \(gate.kind == .approval ? "approval" : "question") times out",
+                    line: self.openLine,
+                    importance: 4
+                )
             }
         case .limit: self.addLine("the step times out", line: self.openLine, importance: 3)
         case .deadline(let index):

@@ -157,7 +157,7 @@ struct EnabledTransitions: Sendable {
         let clocks = runState.clocks
         if let timer = clocks.timers.first {
             let isGate = runState.asks.contains {
-                if case .gate(let gate) = $0 { gate.deadline == timer } else { false }
+                if case .gate(let gate) = $0 { gate.deadline == timer && gate.kind == .approval } else { false }
             }
             if !isGate || setting.assumptions.approvals.contains(.expired) {
                 self.addEdge(.timer)
@@ -296,6 +296,15 @@ struct EnabledTransitions: Sendable {
                 self.addEnding(.doubtfulAndDone, act, index, setting)
             }
             return read
+        case .gate(let gate) where gate.kind != .approval:
+            // The assumptions about approvers do not apply.
+            for answer in gate.answers where !answer.takesInputs {
+                self.addEdge(.answered(ask: index, answer))
+            }
+            for inputs in gate.kind == .manualStep ? runState.inputs(at: index, setting.oracle).indices : 0..<0 {
+                self.addEdge(.granted(ask: index, inputs: inputs))
+            }
+            return 0
         case .gate:
             if setting.assumptions.approvals.contains(.granted) {
                 for inputs in runState.inputs(at: index, setting.oracle).indices {

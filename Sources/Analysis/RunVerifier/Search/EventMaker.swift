@@ -46,6 +46,7 @@ struct EventMaker: Sendable {
             )
         case .granted(let ask, let inputs): .granted(ask, inputs: runState.inputs(at: ask, self.oracle)[inputs])
         case .denied(let ask): .denied(ask)
+        case .answered(let ask, let decision): .answered(ask, decision)
         case .notified(let ask, let isDelivered): .notified(ask, isDelivered: isDelivered)
         case .timer: .timer
         case .limit(let index): .limit(index)

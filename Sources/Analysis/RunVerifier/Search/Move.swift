@@ -23,9 +23,11 @@ enum Move: Hashable, Sendable {
     case printed(ask: Int, text: Int)
     /// The command exited with a status that a condition mentions.
     case exited(ask: Int, status: Int)
-    /// An approval with one of the candidate inputs.
+    /// An approval, or the confirmation of a manual step, with one of the candidate inputs.
     case granted(ask: Int, inputs: Int)
     case denied(ask: Int)
+    /// An answer without inputs at a manual step or after a failure.
+    case answered(ask: Int, Vote.Decision)
     case notified(ask: Int, isDelivered: Bool)
     case timer
     case limit(Int)
@@ -82,7 +84,8 @@ extension Move {
     var isClusterEvent: Bool {
         switch self {
         case .fault, .progress: true
-        case .started, .resumed, .cancelled, .answer, .began, .ended, .printed, .exited, .granted, .denied, .notified,
+        case .started, .resumed, .cancelled, .answer, .began, .ended, .printed, .exited, .granted, .denied, .answered,
+            .notified,
             .timer, .triggerResolved,
             .limit, .deadline, .settled:
             false

@@ -40,6 +40,7 @@ struct RunSearchState: Sendable {
         case ended(Int, CommandReport, hasHappened: Bool)
         case granted(Int, inputs: [String: String])
         case denied(Int)
+        case answered(Int, Vote.Decision)
         case notified(Int, isDelivered: Bool)
         case timer
         case limit(Int)
@@ -180,6 +181,7 @@ struct RunSearchState: Sendable {
             return .ended(effect, report, at: self.now)
         case .granted(let index, let inputs): return self.vote(at: index, .granted, inputs: inputs)
         case .denied(let index): return self.vote(at: index, .denied)
+        case .answered(let index, let decision): return self.vote(at: index, decision)
         case .notified(let index, let isDelivered):
             guard case .notice(let notice) = self.asks.remove(at: index) else {
                 preconditionFailure("only notices are delivered")
@@ -242,7 +244,7 @@ struct RunSearchState: Sendable {
         let vote = Vote(
             person: person,
             roles: roles,
-            decision: decision,
+            decision: decision == .granted && gate.kind == .manualStep ? .done : decision,
             digest: gate.digest,
             comment: "",
             inputs: inputs

@@ -198,7 +198,7 @@ extension PlanAction {
             case .wait(let action): action.probe
             case .run(let action): action.verify?.probe
             case .request(let action): action.verify?.probe
-            case .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
+            case .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
             }
         return if case .kafka(let ask) = probe { ask } else { nil }
     }

@@ -177,7 +177,7 @@ extension RegionRole {
     /// The heading for steps that run outside the normal order.
     fileprivate var title: String? {
         switch self {
-        case .main, .loop, .branch, .called, .undo: nil
+        case .main, .loop, .branch, .called, .undo, .cleanup: nil
         case .onFailure: "on_failure: if the run fails"
         case .finally: "finally: however the run ends"
         }

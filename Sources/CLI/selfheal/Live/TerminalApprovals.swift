@@ -67,10 +67,14 @@ struct TerminalApprovals {
     }
 
     private func ask(_ gate: Gate) async {
-        guard self.person.isListed else {
+        guard gate.kind != .approval || self.person.isListed else {
             Terminal.printMessage(
                 "you are not listed under 'people:' in the configuration; an approver must run 'selfheal approve'"
             )
+            return
+        }
+        let user = Person(name: self.person.name, roles: self.person.roles)
+        guard gate.kind == .approval || gate.from.isEmpty || gate.from.contains(where: user.fits) else {
             return
         }
         let watcher = Task { await self.endPromptWhenClosed(gate.step) }
@@ -78,28 +82,15 @@ struct TerminalApprovals {
             watcher.cancel()
             Terminal.endPrompt()
         }
-        var answer: String?
-        repeat {
-            // When asking again, explain which answers are accepted.
-            let plea =
-                answer == nil ? "" : "Please answer 'yes' or 'no', or press Ctrl-D to leave it to other approvers. "
-            Terminal.prompt("\(plea)Approve '\(gate.step)' as \(self.person.name)? [yes/no] ")
-            answer = await Self.readLine()?.lowercased()
-        } while answer.map { !["y", "yes", "n", "no"].contains($0) } ?? false && !Task.isCancelled
-        let decision: OperatorRequest.VoteDecision
-        switch answer {
-        case "y", "yes": decision = .granted
-        case "n", "no": decision = .denied
-        default:
-            Terminal.printMessage(
-                "not answered; to approve later, run 'selfheal approve \(gate.approveArguments(in: self.run))'"
-            )
-            return
-        }
         do {
-            guard let inputs = decision == .granted ? await self.inputs(of: gate) : [:] else {
+            guard let answer = await self.decision(at: gate),
+                let decision = OperatorRequest.VoteDecision(rawValue: answer.rawValue),
+                let inputs = answer.takesInputs ? await self.inputs(of: gate) : [:]
+            else {
                 Terminal.printMessage(
-                    "not answered; to approve later, run 'selfheal approve \(gate.approveArguments(in: self.run))'"
+                    gate.kind == .approval
+                        ? "not answered; to approve later, run 'selfheal approve \(gate.approveArguments(in: self.run))'"
+                        : "not answered. \(gate.commands(in: self.run).joined(separator: ". "))"
                 )
                 return
             }
@@ -108,17 +99,42 @@ struct TerminalApprovals {
                 step: gate.step.text,
                 decision: decision,
                 digest: gate.digest,
-                comment: "at the terminal",
+                comment: decision.isAboutApproval ? "at the terminal" : "",
                 speakingFor: nil,
                 inputs: inputs
             )
-            let answer = try await self.answer(request)
-            if !answer.isDone {
-                Terminal.printMessage(answer.text)
+            let reply = try await self.answer(request)
+            if !reply.isDone {
+                Terminal.printMessage(reply.text)
             }
         } catch {
             Terminal.printMessage(EngineError(describing: error).message)
         }
+    }
+
+    /// Prompts until the user types one of the gate's answers, and returns `nil` if they give up.
+    private func decision(at gate: Gate) async -> Vote.Decision? {
+        let words = gate.answers.map(\.typedWord)
+        let question =
+            switch gate.kind {
+            case .approval: "Approve '\(gate.step)' as \(self.person.name)?"
+            case .manualStep: "Is '\(gate.step)' done?"
+            case .failure: "How should '\(gate.step)' continue?"
+            }
+        var plea = ""
+        while !Task.isCancelled {
+            Terminal.prompt("\(plea)\(question) [\(words.joined(separator: "/"))] ")
+            guard let typed = await Self.readLine()?.lowercased().filter({ !$0.isWhitespace }) else {
+                return nil
+            }
+            if let index = words.firstIndex(where: { $0 == typed || $0.prefix(1) == typed }) {
+                return gate.answers[index]
+            }
+            let others = gate.kind == .approval ? "other approvers" : "another operator"
+            let choices = words.map { "'\($0)'" }.joined(separator: " or ")
+            plea = "Please answer \(choices), or press Ctrl-D to leave it to \(others). "
+        }
+        return nil
     }
 
     /// Prompts for the gate's inputs until each is valid, and returns `nil` if the user gives up.
@@ -170,6 +186,18 @@ struct TerminalApprovals {
             Thread.detachNewThread {
                 continuation.resume(returning: Swift.readLine())
             }
+        }
+    }
+}
+
+extension Vote.Decision {
+    /// The word that a user types at the prompt.
+    fileprivate var typedWord: String {
+        switch self {
+        case .granted: "yes"
+        case .denied: "no"
+        case .cannotDo: "cannot"
+        case .done, .retry, .skip, .abort: self.rawValue
         }
     }
 }

@@ -148,13 +148,13 @@ extension RemoteClient {
     }
 
     /// Returns the open gate with this step, or the only one.
-    func gate(at step: String?, of id: String) async throws -> GateDetail {
+    func gate(at step: String?, of id: String, awaiting what: String = "approval") async throws -> GateDetail {
         let gates = (try await self.get(["runs", id]) as RunDetail).gates
         guard let gate = gates.first(where: { $0.step == step || step == nil && gates.count == 1 }) else {
             let names = gates.map { "'\($0.step)'" }.joined(separator: ", ")
             Terminal.printMessage(
                 gates.isEmpty
-                    ? "run \(id) is not waiting for approval" : "name one of the open gates: \(names)".printable
+                    ? "run \(id) is not waiting for \(what)" : "name one of the open gates: \(names)".printable
             )
             throw ExitCode.negativeResult
         }

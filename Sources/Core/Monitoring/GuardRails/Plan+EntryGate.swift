@@ -79,7 +79,7 @@ extension Plan {
                 for branch in action.branches {
                     plan.serializeActions(in: branch.body)
                 }
-            case .probe, .wait, .request, .approve, .notify, .choose, .call, .set, .pause, .finish: break
+            case .probe, .wait, .request, .approve, .confirm, .notify, .choose, .call, .set, .pause, .finish: break
             }
         }
         return plan
@@ -94,7 +94,7 @@ extension Plan {
                 let always = CELExpression.parse("true").0.map { Expression($0, place: state.place) }
                 self.regions[region.index].states[index].require = always
             }
-            for inner in state.action.regions {
+            for inner in state.action.regions + [state.cleanup].compactMap({ $0 }) {
                 self.serializeActions(in: inner)
             }
         }

@@ -62,6 +62,6 @@ extension PlanPreview.Step {
             case .computed(_, let most, let nodes): " on at most \(most) of \(nodes.abbreviatedList)"
             case nil: ""
             }
-        return "'\(self.state.step)' (\(effect.rawValue))\(place)"
+        return "\(self.isCleanup ? "the cleanup of " : "")'\(self.state.step)' (\(effect.rawValue))\(place)"
     }
 }

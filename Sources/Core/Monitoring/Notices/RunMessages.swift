@@ -53,8 +53,19 @@ package struct RunMessages: Sendable {
             case .closeGate(let step):
                 let key = Self.key(ofGate: step, in: run)
                 changes.cancel(key, at: moment)
-                let text = "Approval closed: \(Self.ending(of: step, in: effects))"
-                self.followUp(.approvalClosed, id: "\(key)-closed", step: step, text, at: moment, &changes)
+                let isApproval = self.binding.plan.states.contains {
+                    $0.state.step == step.stepName && $0.state.action.verb == "approve"
+                }
+                let text = "\(isApproval ? "Approval" : "Question") closed: \(Self.ending(of: step, in: effects))"
+                self.followUp(
+                    .approvalClosed,
+                    id: "\(key)-closed",
+                    step: step,
+                    text,
+                    answers: isApproval ? nil : [],
+                    at: moment,
+                    &changes
+                )
             case .finish(let outcome, let reason):
                 // The pages of a triggered run are resolved when its problem closes.
                 let isOver = self.binding.incident == nil && !self.remarks.needsOperator(outcome)
@@ -119,10 +130,8 @@ package struct RunMessages: Sendable {
         // Step names need no escaping, but the marks of loops and repeats do.
         let step = gate.step.text.replacing("[", with: "%5B").replacing("]", with: "%5D").replacing("#", with: "%23")
         message.link = message.link.map { "\($0)/approval?step=\(step)" }
-        message.commands = [
-            "To approve: selfheal approve \(gate.approveArguments(in: self.binding.run))",
-            "To deny: selfheal deny \(gate.voteArguments(in: self.binding.run))",
-        ]
+        message.commands = gate.commands(in: self.binding.run)
+        message.answers = gate.kind == .approval ? nil : gate.answers.map(\.rawValue)
         message.kind = .approvalRequest
         message.digest = gate.digest
         message.hasInputs = !gate.inputs.isEmpty
@@ -147,6 +156,7 @@ package struct RunMessages: Sendable {
         id: String,
         step: StepKey?,
         _ text: String,
+        answers: [String]? = nil,
         at moment: Instant,
         _ changes: inout OutboxChanges
     ) {
@@ -156,6 +166,7 @@ package struct RunMessages: Sendable {
         let notice = Notice(id: NoticeID(id), step: step, channels: [], severity: .info, message: text)
         var message = self.message(notice, at: moment)
         message.kind = kind
+        message.answers = answers
         changes.add(followUp: message, cluster: self.binding.inventory.home)
     }
 

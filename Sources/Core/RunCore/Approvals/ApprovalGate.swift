@@ -16,10 +16,13 @@ package import RunVocabulary
 /// One denial closes the gate. A vote counts if the voter is eligible, did not request the run (unless that is
 /// allowed), has not voted yet, and quotes the digest of what the gate shows. The first approval chooses the gate's
 /// inputs, and later ones must carry the same values. The step machine removes the gate when the run is cancelled.
+///
+/// A manual step and the question after a failure use the same rules with one vote, which the requester may cast.
 package struct ApprovalGate: Hashable, Sendable {
     package enum Answer: Hashable, Sendable {
         case counted(have: Int)
         case granted(by: [PersonName])
+        /// One vote has closed the gate without agreeing.
         case denied(by: PersonName)
         /// The vote arrived after the deadline but before the timer fired, because the engine was suspended.
         case tooLate
@@ -52,7 +55,7 @@ package struct ApprovalGate: Hashable, Sendable {
         if let refusal = self.refusal(of: vote) {
             return .ignored(refusal)
         }
-        guard vote.decision == .granted else {
+        guard vote.decision.takesInputs else {
             return .denied(by: vote.person)
         }
         guard let values = try? self.gate.values(of: vote.inputs) else {
@@ -77,10 +80,14 @@ package struct ApprovalGate: Hashable, Sendable {
         guard vote.digest == self.gate.digest else {
             return .otherDigest
         }
-        guard self.gate.from.contains(where: { Self.admits($0, vote) }) else {
-            return .notAnApprover
+        guard self.gate.answers.contains(vote.decision) else {
+            return .notOffered
         }
-        guard vote.person != self.requester || self.requesterMayApprove else {
+        let isApproval = self.gate.kind == .approval
+        guard self.gate.from.contains(where: { Self.admits($0, vote) }) || self.gate.from.isEmpty && !isApproval else {
+            return isApproval ? .notAnApprover : .notAsked
+        }
+        guard vote.person != self.requester || self.requesterMayApprove || !isApproval else {
             return .ownRequest
         }
         // An approver may change their mind: a denial always counts, but a second approval does not.
@@ -99,6 +106,8 @@ package struct ApprovalGate: Hashable, Sendable {
 package enum VoteRefusal: String, Hashable, Sendable {
     case otherDigest = "its digest does not match the open approval"
     case notAnApprover = "they are not an eligible approver"
+    case notAsked = "the step does not ask them"
+    case notOffered = "the step does not offer that answer"
     case ownRequest = "they requested the run"
     case duplicate = "they have already voted"
     case invalidInputs = "its inputs are missing or invalid"

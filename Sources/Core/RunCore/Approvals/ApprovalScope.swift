@@ -11,8 +11,8 @@ import RunVocabulary
 ///
 /// The scope contains the steps of the gate's list that are reachable without passing another gate, and the steps
 /// nested in them. If a step's targets depend on a later result, approvers see its expression instead, and only the
-/// inventory bounds it. Approvers also see steps that their approval does not bind: called runbooks, `on_failure` and
-/// `finally`.
+/// inventory bounds it. Approvers also see steps that their approval does not bind: called runbooks, cleanups,
+/// `on_failure` and `finally`.
 struct ApprovalScope {
     struct Touch: Hashable, Sendable {
         enum Place: Hashable, Sendable {
@@ -29,7 +29,7 @@ struct ApprovalScope {
 
         let state: StateID
         let step: StepName
-        /// `on_failure` or `finally`, if the step is in one of those lists.
+        /// `on_failure` or `finally`, if the step is in one of those lists, or `cleanup` for the step's cleanup.
         var ending: RegionRole?
         /// The effect on the nodes, or `nil` for a called runbook, which can have several.
         let effect: EffectClass?
@@ -48,6 +48,8 @@ struct ApprovalScope {
     private let plan: Plan
     private let gateName: String
     private let behind: [StateID]
+    /// The steps of the gate's list that can precede it and have a cleanup, which runs after the gate.
+    private let cleanedLater: [StateID]
     /// The `on_failure` and `finally` lists that are reachable from the gate.
     private let endingRegions: [RegionID]
     let canUndo: Bool
@@ -64,6 +66,10 @@ struct ApprovalScope {
         self.gateName = plan[gate].step.text
         self.generatedText = GeneratedText(in: plan)
         self.behind = Self.states(behind: gate, in: plan) { $0.nextWithoutApproval }
+        self.cleanedLater = plan[gate.region].states.indices.map { StateID(region: gate.region, index: $0) }.filter {
+            [behind = self.behind] in
+            plan[$0].cleanup != nil && !behind.contains($0) && Self.leads(from: $0, to: gate, in: plan)
+        }
         let isInMain = gate.region == Plan.main
         self.endingRegions = isInMain ? [plan.onFailure, plan.finally].compactMap { $0 } : []
         self.canUndo = isInMain && plan.undoesOnFailure ?? false && plan.states.contains { $0.state.undo != nil }
@@ -85,6 +91,15 @@ struct ApprovalScope {
             }
         }
         return behind.sorted().map { StateID(region: gate.region, index: $0) }
+    }
+
+    private static func leads(from start: StateID, to gate: StateID, in plan: Plan) -> Bool {
+        var seen: Set<Int> = []
+        var waiting = plan[start].destinations
+        while let index = waiting.popLast() {
+            waiting += seen.insert(index).inserted ? plan[gate.region].states[index].destinations : []
+        }
+        return seen.contains(gate.index)
     }
 
     private mutating func note(_ id: StateID) {
@@ -174,11 +189,14 @@ struct ApprovalScope {
     func touches(_ context: RunContext) -> [Touch] {
         var touches: [Touch] = []
         self.add(self.behind, context, StepContext(), to: &touches)
+        for id in self.cleanedLater {
+            self.addCleanup(of: self.plan[id], context, StepContext(isBound: false), to: &touches)
+        }
         for region in self.endingRegions {
             var there: [Touch] = []
             self.add(self.states(of: region), context, StepContext(isBound: false), to: &there)
             for var touch in there {
-                touch.ending = self.plan[region].role
+                touch.ending = touch.ending ?? self.plan[region].role
                 touches.append(touch)
             }
         }
@@ -198,6 +216,7 @@ struct ApprovalScope {
                 touch.condition = stepContext.condition
                 touches.merge(touch)
             }
+            defer { self.addCleanup(of: state, context, stepContext, to: &touches) }
             switch state.action {
             case .run(let action) where action.fullEffect.isMutating:
                 guard let targets = action.targets else {
@@ -218,8 +237,36 @@ struct ApprovalScope {
                 for branch in action.branches {
                     self.add(self.states(of: branch.body), context, stepContext, to: &touches)
                 }
-            case .run, .request, .call, .probe, .wait, .approve, .notify, .choose, .set, .pause, .finish: break
+            case .run, .request, .call, .probe, .wait, .approve, .confirm, .notify, .choose, .set, .pause, .finish:
+                break
             }
+        }
+    }
+
+    /// Adds a step's cleanup, which the approval does not bind, because refusing it would leave the change in place.
+    private func addCleanup(
+        of state: PlanState,
+        _ context: RunContext,
+        _ outside: StepContext,
+        to touches: inout [Touch]
+    ) {
+        guard let region = state.cleanup else {
+            return
+        }
+        var (context, inside) = (context, outside)
+        inside.isBound = false
+        if case .run(let action) = state.action, let targets = action.targets?.nodes {
+            if let nodes = self.list(targets, context, outside) {
+                context.scopes.append(Scope(variables: ["undone": .list(nodes)]))
+            } else {
+                inside.unknown["undone"] = self.source(of: targets, in: outside)
+            }
+        }
+        var own: [Touch] = []
+        self.add(self.states(of: region), context, inside, to: &own)
+        for var touch in own {
+            touch.ending = .cleanup
+            touches.merge(touch)
         }
     }
 
@@ -258,7 +305,7 @@ struct ApprovalScope {
                     let endingRegions = [inner.regions.onFailure, inner.regions.finally]
                     waiting += [inner.regions.main] + endingRegions.compactMap { $0 }
                 }
-                waiting += state.action.regionsInside
+                waiting += state.action.regionsInside + [state.cleanup].compactMap { $0 }
             }
         }
         return false
@@ -417,7 +464,7 @@ extension PlanAction {
         switch self {
         case .forEach(let action): [action.body]
         case .parallel(let action): action.branches.map(\.body)
-        case .probe, .wait, .run, .request, .approve, .notify, .choose, .call, .set, .pause, .finish: []
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .call, .set, .pause, .finish: []
         }
     }
 }

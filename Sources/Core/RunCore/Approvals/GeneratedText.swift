@@ -45,7 +45,7 @@ struct GeneratedText {
             self.assign(loop.elements, to: state.step.text, in: \.loops)
         case .call(let call):
             for argument in call.arguments { self.assign(argument.value, to: argument.name, in: \.parameters) }
-        case .probe, .wait, .run, .request, .approve, .notify, .choose, .parallel, .pause, .finish: break
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .parallel, .pause, .finish: break
         }
     }
 

@@ -5,15 +5,20 @@ import RunPlan
 package import RunVocabulary
 
 extension Notice {
-    /// Creates the notice that approvers receive when a gate opens.
+    /// Creates the notice that people receive when a gate opens.
     package init(asking gate: Gate, of run: RunID) {
+        let lead =
+            switch gate.kind {
+            case .approval: "Approval needed (\(gate.needed) from \(gate.from.text))"
+            case .manualStep: "Manual step for \(gate.from.text)"
+            case .failure: "Decision needed from \(gate.from.text)"
+            }
         self.init(
             id: NoticeID("\(run)-\(gate.step)-gate"),
             step: gate.step,
             channels: gate.channels,
-            severity: .critical,
-            message:
-                "Approval needed (\(gate.needed) from \(gate.from.map(\.text).joined(separator: ", "))): \(gate.message)"
+            severity: gate.kind == .manualStep ? .warning : .critical,
+            message: "\(lead): \(gate.message)"
         )
     }
 }

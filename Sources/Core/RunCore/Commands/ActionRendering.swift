@@ -14,7 +14,7 @@ package enum ActionRendering {
         switch action {
         case .run(let action): self.render(action, on: target, context)
         case .request(let action): self.render(action, context)
-        case .probe, .wait, .approve, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish:
+        case .probe, .wait, .approve, .confirm, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish:
             .refused("'\(action.verb)' is no act")
         }
     }

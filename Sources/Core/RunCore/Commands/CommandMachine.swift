@@ -192,6 +192,11 @@ struct CommandMachine: Hashable, Sendable {
         let outcome = self.outcome
         var completion = StepCompletion(outcome, reason: outcome == .succeeded ? nil : self.explanation)
         completion.results = self.lanes.indices.map { self.lanes[$0].result(step, context) }
+        if step.planned.state.asks != nil {
+            let endings = self.lanes.compactMap(\.report?.value)
+            completion.isRefusedByGuardRail = endings.contains(where: \.isRefusedByGuardRail)
+            completion.wasAttempted = endings.contains { if case .notSent = $0.ending { false } else { true } }
+        }
         completion.unverified = self.lanes.indices.filter {
             self.lanes[$0].wasDone && self.lanes[$0].outcome != .succeeded
         }

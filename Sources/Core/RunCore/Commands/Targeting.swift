@@ -163,7 +163,7 @@ extension PlanAction {
         case .call(let action): action.arguments.map(\.value)
         case .set(let values): values.map(\.value)
         case .pause(let length): [length]
-        case .approve(let action): action.inputs?.compactMap(\.valuesFrom) ?? []
+        case .approve(let action), .confirm(let action): action.inputs?.compactMap(\.valuesFrom) ?? []
         case .request, .notify, .parallel, .finish: []
         }
     }

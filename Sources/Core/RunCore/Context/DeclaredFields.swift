@@ -20,6 +20,9 @@ enum DeclaredFields {
         if state.outputs != nil {
             return [.init(self.outputs, self.outputs(of: state.step, completion))]
         }
+        if case .confirm(let action) = state.action, action.inputs != nil {
+            return [self.inputs(of: completion, else: "'\(state.step)' was not confirmed")]
+        }
         // The digests of the first release cover the text of whole records, so its runs get no new field.
         guard case .approve(let action) = state.action, binding.digestVersion != nil else {
             return []
@@ -29,10 +32,14 @@ enum DeclaredFields {
         guard action.inputs != nil else {
             return [people]
         }
-        let values = approval.map {
+        return [people, self.inputs(of: completion, else: "'\(state.step)' was not approved")]
+    }
+
+    private static func inputs(of completion: StepCompletion?, else problem: String) -> CELRecord.Field {
+        let values = (completion?.approval?.value).map {
             CELValue.record(CELRecord(self.inputs, fields: $0.inputs.map { .init($0.name, $0.value.value) }))
         }
-        return [people, .init(self.inputs, values ?? .unknown(CELUnknown("'\(state.step)' was not approved")))]
+        return .init(self.inputs, values ?? .unknown(CELUnknown(problem)))
     }
 
     private static func outputs(of step: StepName, _ completion: StepCompletion?) -> CELValue {

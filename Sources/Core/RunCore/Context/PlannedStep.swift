@@ -43,7 +43,7 @@ final class PlannedStep: Hashable, Sendable {
         self.isMutating = state.action.effect?.isMutating ?? false
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
-        self.hasDeclaredFields = if case .approve = state.action { true } else { state.outputs != nil }
+        self.hasDeclaredFields = state.action.gate != nil || state.outputs != nil
         if case .choose(let action) = state.action {
             self.choices = action.branches.map(\.reason)
         } else {

@@ -43,6 +43,10 @@ struct RunContext: Hashable, Sendable {
     ///
     /// An operator must resolve any that remain when the run ends.
     private(set) var leftInDoubt: [RunMachine.Doubt] = []
+    /// The doubts for whose settlement a cleanup is waiting.
+    var doubtsBeforeCleanup: [RunMachine.Doubt] = []
+    /// The reason that a step's cleanup did not succeed, by the step's key.
+    var cleanupProblems: [StepKey: String] = [:]
     /// Tracks pending probes and our own commands, to determine which facts are fresh.
     private var touched = FactFreshness()
     /// The observations by inventory index.
@@ -416,6 +420,7 @@ extension RunContext {
     func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance, _ live: PlanRelevance.Live) {
         self.mixUndoable(into: &fingerprint, view)
         self.stopped.mix(into: &fingerprint, canAct: live.canAct)
+        self.mixCleanup(into: &fingerprint, view)
         if view.readsReason {
             fingerprint.mix(self.failedStep)
             fingerprint.mix(self.reason)

@@ -107,6 +107,7 @@ package struct PlanRelevance: Sendable {
     private(set) var readsStaleFacts = false
     /// Whether actions may be undone, so that they must be remembered.
     let undoes: Bool
+    let cleansUp: Bool
     private var reenteredRegions: Set<RegionID> = []
     /// The node fields that invariants read when an action is decided.
     private let judged: Set<String>
@@ -138,6 +139,7 @@ package struct PlanRelevance: Sendable {
         self.readsReason = everything.readsReason
         self.readsElapsed = everything.readsElapsed
         self.undoes = plan.undoesAnywhere
+        self.cleansUp = plan.hasCleanup
         let sources = NodeSources(plan)
         let walk = LivenessAnalysis(plan: plan, entries: entries, works: works)
         var end = StateReads()
@@ -236,7 +238,7 @@ private struct LivenessAnalysis {
             let id = StateID(region: region, index: index)
             all.join(self.entries[id])
             all.join(self.works[id])
-            for body in state.action.regions {
+            for body in state.action.regions + [state.cleanup].compactMap({ $0 }) {
                 all.join(self.all(in: body))
             }
         }
@@ -249,12 +251,20 @@ private struct LivenessAnalysis {
         to found: inout [StateID: (entering: StateReads, working: StateReads)]
     ) {
         let states = self.plan[region].states
+        var after = after
+        for cleanup in states.compactMap(\.cleanup) {
+            after.join(self.all(in: cleanup))
+        }
         var own: [StateReads] = []
         for (index, state) in states.enumerated() {
             var reads = after
             reads.join(self.works[StateID(region: region, index: index)])
             for body in state.action.regions {
                 reads.join(self.all(in: body))
+            }
+            if state.asks != nil {
+                // A retry enters the step again.
+                reads.join(self.entries[StateID(region: region, index: index)])
             }
             own.append(reads)
         }
@@ -305,7 +315,7 @@ extension PlanState {
         case .choose(let action):
             all += action.branches.map(\.next) + [action.otherwise] + (action.ifUnknown.map { [$0] } ?? [])
         case .finish: break
-        case .probe, .wait, .run, .request, .approve, .notify, .parallel, .forEach, .call, .set, .pause:
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .parallel, .forEach, .call, .set, .pause:
             all.append(self.routes.succeeded)
         }
         // A step skipped by `when` takes its success route, whatever its verb.

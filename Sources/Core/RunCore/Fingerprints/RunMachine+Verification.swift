@@ -197,13 +197,15 @@ extension StepMachine {
                 into: &fingerprint,
                 live,
                 areResultsRead: readLater.contains(.results),
-                mayBeUndone: view.undoes && self.planned.state.undo != nil
+                mayBeUndone: view.undoes && self.planned.state.undo != nil || self.planned.state.cleanup != nil
+                    || self.planned.state.asks != nil
             )
             if self.planned.state.retry?.within != nil {
                 command.mixAges(into: &fingerprint, at: context.now)
             }
         case .asking(let gate):
             fingerprint.mix(6)
+            self.failure?.value.mix(into: &fingerprint, live)
             for person in gate.grantedBy {
                 fingerprint.mix(person.text)
             }

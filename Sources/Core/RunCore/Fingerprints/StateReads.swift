@@ -134,14 +134,15 @@ struct NodeSources {
     /// The reads from which each variable's value and each step's targets are computed.
     private var variables: [String: StateReads] = [:]
     private var steps: [String: StateReads] = [:]
-    /// Whether the sources cannot be traced, because a called runbook has its own selections, or undo targets are known
+    /// Whether the sources cannot be traced, because a called runbook has its own selections, or the targets of an undo or a cleanup are known
     /// only at run time.
     private let isOpen: Bool
 
     init(_ plan: Plan) {
         self.selections = Set(plan.selections.map(\.name))
         self.isOpen =
-            plan.undoesAnywhere || plan.states.contains { if case .call = $0.state.action { true } else { false } }
+            plan.undoesAnywhere || plan.hasCleanup
+            || plan.states.contains { if case .call = $0.state.action { true } else { false } }
         for (_, state) in plan.states {
             switch state.action {
             case .set(let values):
@@ -155,7 +156,7 @@ struct NodeSources {
                 for expression in state.action.preparedExpressions {
                     self.steps[state.step.text, default: StateReads()].add(expression.cel)
                 }
-            case .request, .approve, .notify, .choose, .parallel, .call, .pause, .finish: break
+            case .request, .approve, .confirm, .notify, .choose, .parallel, .call, .pause, .finish: break
             }
         }
     }
@@ -209,7 +210,7 @@ extension PlanAction {
         case .wait(let action): [action.until]
         case .run(let action): action.verify.map { [$0.expect] } ?? []
         case .request(let action): action.verify.map { [$0.expect] } ?? []
-        case .probe, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: []
+        case .probe, .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: []
         }
     }
 
@@ -218,7 +219,7 @@ extension PlanAction {
         switch self {
         case .probe(let action): action.probe.templates
         case .wait(let action): action.probe.templates
-        case .run, .request, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: []
+        case .run, .request, .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: []
         }
     }
 
@@ -231,7 +232,7 @@ extension PlanAction {
         case .request(let action):
             [action.url] + action.headers.map(\.value) + (action.body.map { [$0] } ?? [])
                 + (action.verify?.probe.templates ?? [])
-        case .probe, .wait, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: []
+        case .probe, .wait, .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: []
         }
     }
 }

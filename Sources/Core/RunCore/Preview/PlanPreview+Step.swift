@@ -13,6 +13,8 @@ extension PlanPreview {
         package var depth: Int
         /// Whether this is the undo of the previous step.
         package var isUndo: Bool
+        /// Whether this is the cleanup of the previous step.
+        package var isCleanup: Bool
         package var targets: TargetPreview?
         /// For a loop, the maximum number of elements, if known.
         package var elements: Int?

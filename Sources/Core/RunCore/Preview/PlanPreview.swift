@@ -148,6 +148,7 @@ package struct PlanPreview: Sendable {
     private mutating func add(_ region: RegionID, depth: Int) -> Length {
         let states = self.plan[region].states
         var times: [(best: Milliseconds, worst: Milliseconds)] = []
+        var cleanups = Milliseconds.zero
         for (place, state) in states.enumerated() {
             let elements = self.elements(of: state.action)
             let targets = elements?.targets ?? self.targets(of: state.action)
@@ -159,6 +160,7 @@ package struct PlanPreview: Sendable {
                     region: region,
                     depth: depth,
                     isUndo: self.plan[region].role == .undo,
+                    isCleanup: self.plan[region].role == .cleanup,
                     targets: targets,
                     elements: elements?.most,
                     commands: self.renderer.commands(of: state.action, targets),
@@ -183,7 +185,14 @@ package struct PlanPreview: Sendable {
                 worst = self.cut(worst, of: state, at: deadline, known)
                 best = min(best, deadline)
             }
+            if let asks = state.asks {
+                let question = asks.map(\.timeout).max() ?? .zero
+                worst = (worst + question) * (1 + (asks.map(\.retries).max() ?? 0))
+            }
             self.cleanupTime = max(self.cleanupTime, tidyingOfOthers)
+            if let cleanup = state.cleanup {
+                cleanups = cleanups + self.add(cleanup, after: targets, depth: depth + 1) * state.maxVisits
+            }
             if let undo = state.undo {
                 // An undo runs at the end of the run, if at all.
                 let worst = self.add(undo, depth: depth + 1).worst
@@ -203,7 +212,18 @@ package struct PlanPreview: Sendable {
         }
         self.finishings[region] = DurationBounds.shortest(states, times.map(\.best), exits: exits, end: Self.endless)
         let best = DurationBounds.shortest(states, times.map(\.best), exits: exits, end: .zero)
-        return (best == Self.endless ? .zero : best, worst, dominating)
+        self.cleanupTime = self.cleanupTime + cleanups
+        return (best == Self.endless ? .zero : best, worst + cleanups, dominating)
+    }
+
+    /// Adds the cleanup of a step with these targets, and returns its worst-case duration.
+    private mutating func add(_ cleanup: RegionID, after targets: TargetPreview?, depth: Int) -> Milliseconds {
+        let outside = self.bounds
+        defer { self.bounds = outside }
+        self.bounds.names["undone"] = targets.map { ListBound.Extent(most: $0.most, nodes: Set($0.candidates)) }
+        let worst = self.add(cleanup, depth: depth).worst
+        // No deadline ends its wait for a command in doubt.
+        return self.unsettled.isEmpty ? worst : Self.endless
     }
 
     /// Returns the durations of the step lists inside an action, or `nil` if it has none.
@@ -222,7 +242,7 @@ package struct PlanPreview: Sendable {
             let worst = branches.map(\.worst).reduce(.zero) { self.serializesActions(state) ? $0 + $1 : max($0, $1) }
             return (ends.prefix(max(needed, 1)).last ?? .zero, worst)
         case .call(let call): return self.times(of: call, state, depth)
-        case .probe, .wait, .run, .request, .approve, .notify, .choose, .set, .pause, .finish: return nil
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .set, .pause, .finish: return nil
         }
     }
 
@@ -323,7 +343,7 @@ package struct PlanPreview: Sendable {
         case .probe(let action): action.targets.map { self.nodes($0.nodes, $0.expected) }
         case .wait(let action): action.targets.map { self.nodes($0.nodes, $0.expected) }
         case .run(let action): action.targets.map { self.nodes($0.nodes, $0.expected) }
-        case .forEach, .request, .approve, .notify, .choose, .parallel, .call, .set, .pause, .finish: nil
+        case .forEach, .request, .approve, .confirm, .notify, .choose, .parallel, .call, .set, .pause, .finish: nil
         }
     }
 
@@ -395,7 +415,7 @@ package struct PlanPreview: Sendable {
         case .probe, .wait, .run, .request:
             // A probe that the engine sends itself has one result.
             self.bounds.results[state.step.text] = extent ?? ListBound.Extent(most: 1, nodes: nil)
-        case .forEach, .approve, .notify, .choose, .parallel, .call, .set, .pause, .finish: break
+        case .forEach, .approve, .confirm, .notify, .choose, .parallel, .call, .set, .pause, .finish: break
         }
         switch state.action {
         case .set(let values):
@@ -414,7 +434,8 @@ package struct PlanPreview: Sendable {
         case .forEach(let loop):
             let most = self.bounds.extent(loop.elements.cel.root).inner
             self.bounds.names[loop.name] = ListBound.Extent(most: most, nodes: extent?.nodes)
-        case .probe, .wait, .run, .request, .approve, .notify, .choose, .parallel, .call, .pause, .finish: break
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .parallel, .call, .pause, .finish:
+            break
         }
     }
 
@@ -462,7 +483,7 @@ package struct PlanPreview: Sendable {
         case .wait(let action):
             let least = action.every * (action.consecutive - 1)
             return (least, (timeout ?? action.timeout) + action.probeTimeout)
-        case .approve(let action): return (.zero, action.timeout)
+        case .approve(let action), .confirm(let action): return (.zero, action.timeout)
         case .pause(let length):
             let span = self.length(length, of: state)
             return (span == Self.endless ? .zero : span, span)

@@ -141,7 +141,7 @@ extension PlanAction {
         case .wait(let action): action.probe
         case .run(let action): action.verify?.probe
         case .request(let action): action.verify?.probe
-        case .approve, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
+        case .approve, .confirm, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
         }
     }
 }

@@ -311,7 +311,7 @@ struct RunbookMachine: Hashable, Sendable {
 
     private mutating func enterFinally(_ context: inout RunContext) -> Ending? {
         guard let region = self.regions.finally else {
-            return self.end()
+            return self.end(&context)
         }
         self.keepReason(context)
         self.stage = .finally(CopyOnWriteBox(SequenceMachine(region: region, prefix: "\(self.prefix)finally/")))
@@ -322,7 +322,7 @@ struct RunbookMachine: Hashable, Sendable {
         self.restoreReason(&context)
         context.removeUndoEntries(under: "\(self.prefix)finally/")
         guard !context.binding.followsFirstRules else {
-            return self.end()
+            return self.end(&context)
         }
         let wasFine = self.verdict == .succeeded || self.verdict == .notNeeded
         switch ending {
@@ -338,7 +338,7 @@ struct RunbookMachine: Hashable, Sendable {
             (self.verdict, context.reason) = (outcome, reason)
         case .completed, .finished, .cancelled: break
         }
-        return self.end()
+        return self.end(&context)
     }
 
     private mutating func keepReason(_ context: RunContext) {
@@ -351,7 +351,10 @@ struct RunbookMachine: Hashable, Sendable {
         }
     }
 
-    private mutating func end() -> Ending {
+    private mutating func end(_ context: inout RunContext) -> Ending {
+        if context.reportUndoneCleanup(under: self.prefix) {
+            self.verdict = .escalated
+        }
         self.stage = .over
         return Ending(outcome: self.verdict, isInDoubt: self.isInDoubt)
     }

@@ -5,7 +5,8 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Executes the states of one region: the main steps, one loop iteration, a branch, `on_failure`, `finally` or an undo.
+/// Executes the states of one region: the main steps, one loop iteration, a branch, `on_failure`, `finally`, an undo or a
+/// cleanup.
 ///
 /// ```
 ///     enter ──▶ step ──outcome──▶ next step … ──▶ ended(completed)
@@ -13,6 +14,8 @@ import RunVocabulary
 ///                 │ an outcome without a route    ended(failed)
 ///                 └ cancel                        ended(cancelled)
 /// ```
+///
+/// The cleanups of its steps run before any of these endings is reported.
 struct SequenceMachine: Hashable, Sendable {
     enum Ending: Hashable, Sendable {
         case completed
@@ -31,6 +34,10 @@ struct SequenceMachine: Hashable, Sendable {
     private var step: StepMachine?
     /// No further step is entered.
     private var isCancelling = false
+    /// Set from the first retry that an operator chooses until the step is left for good.
+    private var retries: CopyOnWriteBox<AskedRetries>?
+    /// Set once a step with a cleanup has taken effect.
+    private var cleanup: CopyOnWriteBox<CleanupMachine>?
 
     init(
         region: RegionID,
@@ -65,20 +72,29 @@ struct SequenceMachine: Hashable, Sendable {
 
     mutating func enter(_ context: inout RunContext) -> Ending? {
         self.inScope(&context) { machine, context in
-            machine.go(to: context.isEmpty(machine.region) ? .end : .state(0), from: nil, &context)
+            machine.leave(
+                machine.go(to: context.isEmpty(machine.region) ? .end : .state(0), from: nil, &context),
+                &context
+            )
         }
     }
 
     mutating func handle(_ event: RunEvent, _ context: inout RunContext) -> Ending? {
         self.inScope(&context) { machine, context in
-            machine.follow(machine.step?.handle(event, &context), &context)
+            guard !machine.isCleaning else {
+                return machine.cleanup?.value.make(.handle(event), &context)
+            }
+            return machine.leave(machine.follow(machine.step?.handle(event, &context), &context), &context)
         }
     }
 
     /// Reissues all requests that were pending when the previous engine exited.
     mutating func resume(_ context: inout RunContext) -> Ending? {
         self.inScope(&context) { machine, context in
-            machine.follow(machine.step?.resume(&context), &context)
+            guard !machine.isCleaning else {
+                return machine.cleanup?.value.make(.resume(isOverdue: false), &context)
+            }
+            return machine.leave(machine.follow(machine.step?.resume(&context), &context), &context)
         }
     }
 
@@ -90,20 +106,37 @@ struct SequenceMachine: Hashable, Sendable {
 
     mutating func cancel(_ context: inout RunContext) -> Ending? {
         self.isCancelling = true
+        guard !self.isCleaning else {
+            return nil
+        }
         return self.inScope(&context) { machine, context in
             guard let completion = machine.step?.stop(as: .cancelled, reason: "cancelled", &context) else {
-                return machine.step == nil ? .cancelled : nil
+                return machine.leave(machine.step == nil ? .cancelled : nil, &context)
             }
-            return machine.follow(completion, &context)
+            return machine.leave(machine.follow(completion, &context), &context)
         }
     }
 
     var wakeAt: Instant? {
-        self.step?.wakeAt
+        self.step?.wakeAt ?? self.cleanup?.value.wakeAt
     }
 
     func visit(_ body: (StepMachine) -> Void) {
         self.step?.visit(body)
+        self.cleanup?.value.visit(body)
+    }
+
+    /// Whether only cleanups are left, which nothing stops.
+    private var isCleaning: Bool {
+        self.cleanup?.value.hasBegun ?? false
+    }
+
+    /// Starts the cleanups if the list has ended, and returns its ending once they are over.
+    private mutating func leave(_ ending: Ending?, _ context: inout RunContext) -> Ending? {
+        guard let ending, self.cleanup != nil else {
+            return ending
+        }
+        return self.cleanup?.value.begin(after: ending, &context)
     }
 
     private mutating func inScope(
@@ -120,16 +153,22 @@ struct SequenceMachine: Hashable, Sendable {
 
     private mutating func follow(_ completion: StepCompletion?, _ context: inout RunContext) -> Ending? {
         var completion = completion
-        while let done = completion {
+        while var done = completion {
             guard let step = self.step else {
                 return nil
             }
             self.step = nil
             let planned = step.planned
-            self.record(done, of: planned, in: &context)
-            if planned.state.undo != nil {
-                self.remember(done, of: step, in: &context)
+            if planned.state.asks != nil, self.ask(about: &done, of: step, &context) {
+                return nil
             }
+            if done.isRetried {
+                completion = self.retry(step, after: done, &context)
+                continue
+            }
+            self.record(done, of: planned, in: &context)
+            self.remember(done, of: planned, as: self.retries?.value.firstKey ?? step.key, in: &context)
+            self.retries = nil
             context.note(.left(step.key, done.outcome, reason: done.reason))
             if let finish = done.finish {
                 return .finished(finish, reason: done.reason ?? "")
@@ -149,6 +188,68 @@ struct SequenceMachine: Hashable, Sendable {
             }
         }
         return nil
+    }
+
+    /// Completes a result with those of earlier attempts, and returns whether an operator is now asked about it.
+    private mutating func ask(
+        about done: inout StepCompletion,
+        of step: StepMachine,
+        _ context: inout RunContext
+    ) -> Bool {
+        if let failure = step.failure?.value {
+            // The question has ended. If it was cancelled, the commands have still happened.
+            (done.results, done.unverified) = (failure.results, failure.unverified)
+            return false
+        }
+        done = self.retries?.value.combined(with: done, of: step.planned) ?? done
+        if !self.isCancelling {
+            self.step = step.question(about: &done, afterRetries: self.retries?.value.count ?? 0, &context)
+        }
+        return self.step != nil
+    }
+
+    private mutating func retry(
+        _ failed: StepMachine,
+        after done: StepCompletion,
+        _ context: inout RunContext
+    ) -> StepCompletion? {
+        context.note(.left(failed.key, done.outcome, reason: done.reason))
+        var retries = self.retries?.value ?? AskedRetries(of: failed.key)
+        let step = retries.next(after: done, of: failed.planned, at: context.now)
+        self.retries = CopyOnWriteBox(retries)
+        return self.start(step, &context)
+    }
+
+    private mutating func start(_ step: consuming StepMachine, _ context: inout RunContext) -> StepCompletion? {
+        context.note(.entered(step.key, verb: step.planned.verb, title: step.planned.state.title))
+        let completion = step.enter(&context)
+        self.step = step
+        return completion
+    }
+
+    /// Records what a step has done, if it has an undo or a cleanup.
+    private mutating func remember(
+        _ done: StepCompletion,
+        of step: PlannedStep,
+        as key: StepKey,
+        in context: inout RunContext
+    ) {
+        if let region = step.state.undo, let entry = UndoEntry(done, of: key, region, scopes: context.scopes) {
+            if case .call = step.state.action {
+                // The step's own undo replaces the undos of its nested steps.
+                context.removeUndoEntries(under: "\(key)/")
+            }
+            context.undoable.append(entry)
+        }
+        if let region = step.state.cleanup,
+            let entry = UndoEntry(done, of: key, region, scopes: Array(context.scopes.suffix(1)))
+        {
+            let role = context.plan[self.region].role
+            var cleanup =
+                self.cleanup?.value ?? CleanupMachine(of: self.prefix, failsList: role == .loop || role == .branch)
+            cleanup.add(entry)
+            self.cleanup = CopyOnWriteBox(cleanup)
+        }
     }
 
     /// Whether this is a failed `notify` that does not change the route.
@@ -201,11 +302,7 @@ struct SequenceMachine: Hashable, Sendable {
                 context.reason = reason
                 return .right(.failed(key, .failed, reason: reason))
             }
-            var step = StepMachine(key: key, planned: planned, enteredAt: context.now)
-            context.note(.entered(key, verb: planned.verb, title: planned.state.title))
-            let completion = step.enter(&context)
-            self.step = step
-            return .left(completion)
+            return .left(self.start(StepMachine(key: key, planned: planned, enteredAt: context.now), &context))
         }
     }
 
@@ -272,13 +369,18 @@ struct StepCompletion: Hashable, Sendable {
     var items: [CELValue] = []
     var branches: [BranchRecord] = []
     var values: NamedValues = [:]
-    /// Set if the step is a gate that was approved.
+    /// Set if the step is a gate that was approved, or a manual step that was done.
     var approval: CopyOnWriteBox<Approval>?
     /// The outcome of the called runbook.
     var runOutcome: RunOutcome?
     /// The destination that `choose` selected, which overrides the state's routes.
     var next: Destination?
     var finish: RunOutcome?
+    /// Whether a command was sent, and whether a guard rail refused one; set only for a step that can ask an operator.
+    var wasAttempted = false
+    var isRefusedByGuardRail = false
+    /// Whether an operator chose to retry the step.
+    var isRetried = false
 
     init(_ outcome: Outcome, reason: String? = nil) {
         self.outcome = outcome
@@ -304,6 +406,8 @@ extension SequenceMachine {
         let live = self.ahead(view)
         self.scope.mix(into: &fingerprint, live: live)
         self.step?.mix(into: &fingerprint, view, live, context) ?? fingerprint.mix(0)
+        self.retries?.value.mix(into: &fingerprint, live)
+        self.cleanup?.value.mix(into: &fingerprint, view, live, context)
     }
 
     /// Returns the live set at the position of its current step.

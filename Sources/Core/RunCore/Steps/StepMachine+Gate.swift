@@ -72,6 +72,8 @@ extension StepMachine {
         case .ignored(let refusal):
             context.note(.ignored(.vote(self.key, vote.person, refusal)))
             return nil
+        case .granted where gate.gate.kind != .approval, .denied where gate.gate.kind != .approval:
+            return self.close(gate, answered: vote, &context)
         case .granted(let people):
             context.note(.voteCounted(self.key, vote, have: people.count, needed: gate.gate.needed))
             context.approve(gate.gate.touches)
@@ -94,9 +96,12 @@ extension StepMachine {
             let why = comment.isEmpty ? "" : ": \(comment)"
             return StepCompletion(.refused, reason: "denied by \(person)\(why)")
         case .silence:
-            guard case .approve(let action) = self.planned.state.action, case .asking(let gate) = self.phase
-            else {
+            guard case .asking(let gate) = self.phase else {
                 return nil
+            }
+            guard case .approve(let action) = self.planned.state.action else {
+                return self.failure?.value.adding("aborted, because the question was not answered in time")
+                    ?? StepCompletion(.timedOut, reason: "the manual step was not confirmed in time")
             }
             let votes = "\(gate.grantedBy.count) of \(gate.gate.needed) approvals"
             let reason = "\(votes) when the time was up"

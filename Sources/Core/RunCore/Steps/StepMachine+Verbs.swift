@@ -79,7 +79,7 @@ extension StepMachine {
         _ action: RunAction,
         _ context: inout RunContext
     ) -> StepCompletion? {
-        switch Targeting.resolve(action.targets, context) {
+        switch self.retriedTargets.map(Targeting.nodes) ?? Targeting.resolve(action.targets, context) {
         case .refused(let reason): return StepCompletion(.refused, reason: reason)
         case .nodes(let nodes):
             if let reason = context.refusal(of: nodes, at: self.state) {

@@ -51,6 +51,10 @@ struct StepMachine: Hashable, Sendable {
     /// The start of its deadline, which a pause moves forward.
     private var enteredAt: Instant
     var phase: Phase = .over
+    /// The step's result, while an operator is asked what to do about it.
+    var failure: CopyOnWriteBox<StepCompletion>?
+    /// The targets of a retry that an operator chose, which replace the step's own.
+    var retriedTargets: [NodeName]?
     /// The timeout and pause, if they are computed when the step starts.
     private(set) var timeout: Milliseconds?
     private(set) var pause: Milliseconds?
@@ -245,7 +249,7 @@ struct StepMachine: Hashable, Sendable {
     }
 
     var deadline: Instant? {
-        self.planned.state.deadline.map { self.enteredAt + $0 }
+        self.failure == nil ? self.planned.state.deadline.map { self.enteredAt + $0 } : nil
     }
 
     func visit(_ body: (StepMachine) -> Void) {
@@ -333,6 +337,7 @@ struct StepMachine: Hashable, Sendable {
         case .run(let action): return self.begin(action, &context)
         case .request: return self.beginRequest(&context)
         case .approve(let action): return self.begin(action, self.planned.state, &context)
+        case .confirm(let action): return self.begin(manualStep: action, &context)
         case .notify(let action): return self.begin(action, &context)
         case .choose(let action): return self.choose(action, &context)
         case .forEach(let action): return self.begin(action, &context)

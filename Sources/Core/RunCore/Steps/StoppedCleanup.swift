@@ -61,3 +61,32 @@ struct StoppedCleanup {
         return channels.sorted()
     }
 }
+
+extension RunContext {
+    /// Adds the failed cleanups of a runbook's steps to its reason, and returns whether there are any.
+    ///
+    /// The outermost runbook also notifies operators.
+    mutating func reportUndoneCleanup(under prefix: String) -> Bool {
+        let steps = self.undoneCleanup.filter { $0.text.hasPrefix(prefix) }
+        guard let first = steps.first else {
+            return false
+        }
+        let key = StepKey(StepKey.cleanupPrefix + first.text)
+        let more = steps.count - Self.namedCleanupLimit
+        let problems =
+            steps.prefix(Self.namedCleanupLimit).compactMap { self.cleanupProblems[$0] }
+            + (more > 0 ? ["\(more.counted("more cleanup")) did not succeed"] : [])
+        self.failedStep = self.reason.isEmpty ? key.text : self.failedStep
+        let parts = [self.reason] + problems.filter { self.reason.firstRange(of: $0) == nil }
+        self.reason = parts.filter { !$0.isEmpty }.joined(separator: "; ")
+        if prefix.isEmpty {
+            self.note(
+                .cleanupStopped(key, reason: problems.joined(separator: "; "), channels: self.plan.failureChannels)
+            )
+        }
+        return true
+    }
+
+    /// The most failed cleanups that a reason describes.
+    private static let namedCleanupLimit = 5
+}

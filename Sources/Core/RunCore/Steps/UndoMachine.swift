@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// A completed action whose step has an undo.
+/// A completed action whose step has an undo or a cleanup.
 struct UndoEntry: Hashable, Sendable {
     /// The step that did it.
     let key: StepKey
@@ -15,11 +15,11 @@ struct UndoEntry: Hashable, Sendable {
     /// The nodes on which it ran, in step order.
     ///
     /// Empty for an action without targets.
-    let targets: [NodeName]
+    var targets: [NodeName]
     /// The targets on which its outcome is in doubt.
     let doubts: [String]
     /// Whether it certainly ran on at least one target.
-    let hasHappened: Bool
+    var hasHappened: Bool
     /// For a call, the reason that its runbook could not undo everything.
     ///
     /// Earlier steps are then not undone.
@@ -162,51 +162,6 @@ struct UndoMachine: Hashable, Sendable {
     }
 }
 
-extension SequenceMachine {
-    /// Records the actions of a step that has an undo.
-    func remember(_ done: StepCompletion, of step: StepMachine, in context: inout RunContext) {
-        guard let region = step.planned.state.undo else {
-            return
-        }
-        if case .call = step.planned.state.action {
-            guard done.runOutcome == .succeeded else {
-                return
-            }
-            // The step's own undo replaces the undos of its nested steps.
-            context.removeUndoEntries(under: "\(step.key)/")
-            context.undoable.append(UndoEntry(of: step.key, region, in: context))
-            return
-        }
-        var targets: [NodeName] = []
-        var doubts: [String] = []
-        var hasHappened = false
-        for (index, value) in done.results.enumerated() {
-            guard case .record(let result) = value else { continue }
-            let target = result["target"].flatMap { NodeValue.name(in: $0) }
-            if result["succeeded"] == .bool(true) || done.unverified.contains(index) {
-                hasHappened = true
-                targets += target.map { [$0] } ?? []
-            } else if result["outcome"] == .string(Outcome.inDoubt.rawValue) {
-                let problem = if case .string(let text) = result["problem"] { text } else { "" }
-                doubts.append("\(target?.text ?? "here"): \(problem)")
-            }
-        }
-        guard hasHappened || !doubts.isEmpty else {
-            return
-        }
-        context.undoable.append(
-            UndoEntry(
-                key: step.key,
-                region: region,
-                scopes: context.scopes,
-                targets: targets,
-                doubts: doubts,
-                hasHappened: hasHappened
-            )
-        )
-    }
-}
-
 extension RunContext {
     /// Removes the undo entries of the steps whose keys have this prefix.
     mutating func removeUndoEntries(under prefix: @autoclosure () -> String) {
@@ -221,22 +176,40 @@ extension UndoEntry {
         self.init(key: call, region: region, scopes: [], targets: [], doubts: [], hasHappened: false, obstacle: reason)
     }
 
-    fileprivate init(of key: StepKey, _ region: RegionID, in context: RunContext) {
-        self.init(key: key, region: region, scopes: context.scopes, targets: [], doubts: [], hasHappened: true)
+    /// Returns `nil` if the step certainly took no effect.
+    init?(_ done: StepCompletion, of key: StepKey, _ region: RegionID, scopes: [Scope]) {
+        var targets: [NodeName] = []
+        var doubts: [String] = []
+        var hasHappened = done.runOutcome == .succeeded
+        for (index, value) in done.results.enumerated() {
+            guard case .record(let result) = value else { continue }
+            let target = result["target"].flatMap { NodeValue.name(in: $0) }
+            if result["succeeded"] == .bool(true) || done.unverified.contains(index) {
+                hasHappened = true
+                targets += target.map { [$0] } ?? []
+            } else if result["outcome"] == .string(Outcome.inDoubt.rawValue) {
+                let problem = if case .string(let text) = result["problem"] { text } else { "" }
+                doubts.append("\(target?.text ?? "here"): \(problem)")
+            }
+        }
+        guard hasHappened || !doubts.isEmpty else {
+            return nil
+        }
+        self.init(key: key, region: region, scopes: scopes, targets: targets, doubts: doubts, hasHappened: hasHappened)
     }
 }
 
 // MARK: - Verifier support
 
 extension UndoEntry {
-    func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance) {
+    func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance, live: PlanRelevance.Live? = nil) {
         fingerprint.mix(self.key.text)
         for target in self.targets {
             fingerprint.mix(target.text)
         }
         fingerprint.mix(UInt64(self.targets.count) << 2 | (self.doubts.isEmpty ? 2 : 0) | (self.hasHappened ? 1 : 0))
         for scope in self.scopes {
-            scope.mix(into: &fingerprint, live: view.liveInCleanup)
+            scope.mix(into: &fingerprint, live: live ?? view.liveInCleanup)
         }
     }
 }

@@ -3,7 +3,7 @@
 
 package import RunVocabulary
 
-/// Requests approval.
+/// Requests approval, or the confirmation of a manual step.
 package struct ApproveAction: Hashable, Sendable, Codable {
     package enum Silence: String, Hashable, Sendable, Codable, CaseIterable {
         case refused = "refused"
@@ -11,6 +11,7 @@ package struct ApproveAction: Hashable, Sendable, Codable {
     }
 
     package var message: Template
+    /// Empty if any operator may answer, which is never the case for an approval.
     package var from: [Approver]
     package var needed: Int
     package var timeout: Milliseconds

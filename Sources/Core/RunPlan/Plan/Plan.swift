@@ -12,10 +12,13 @@ package import RunVocabulary
 /// A plan contains exactly what determines a run's behaviour. Runs are pinned to the digest of its canonical JSON, and
 /// approvals are bound to it.
 package struct Plan: Hashable, Sendable, Codable {
-    /// The plan format, which is incremented when older engines could not read a plan or would misread it.
-    package static let formatVersion = 1
+    /// The newest plan format, which is incremented when older engines could not read a plan or would misread it.
+    ///
+    /// Format 2 adds `cleanup`, `ask` and `confirm`.
+    package static let formatVersion = 2
 
-    package var format = Plan.formatVersion
+    /// The oldest format that can express the plan, so that a new format changes no existing digest.
+    package var format = 1
     package var runbook: String
     package var title: String
     package var severity: Severity
@@ -153,6 +156,8 @@ package enum RegionRole: String, Hashable, Sendable, Codable {
     case called = "called"
     /// The one step that undoes another.
     case undo = "undo"
+    /// The one step that cleans up after another.
+    case cleanup = "cleanup"
     case onFailure = "on_failure"
     case finally = "finally"
 }

@@ -13,6 +13,8 @@ package indirect enum PlanAction: Hashable, Sendable, Codable {
     case run(RunAction)
     case request(RequestAction)
     case approve(ApproveAction)
+    /// A manual step, which waits like a gate and never counts as an approval.
+    case confirm(ApproveAction)
     case notify(NotifyAction)
     case choose(ChooseAction)
     case forEach(ForEachAction)
@@ -30,6 +32,7 @@ package indirect enum PlanAction: Hashable, Sendable, Codable {
         case .run: "run"
         case .request: "request"
         case .approve: "approve"
+        case .confirm: "confirm"
         case .notify: "notify"
         case .choose: "choose"
         case .forEach: "for_each"
@@ -47,6 +50,7 @@ package indirect enum PlanAction: Hashable, Sendable, Codable {
         case run = "run"
         case request = "request"
         case approve = "approve"
+        case confirm = "confirm"
         case notify = "notify"
         case choose = "choose"
         case forEach = "forEach"
@@ -62,6 +66,7 @@ package indirect enum PlanAction: Hashable, Sendable, Codable {
     private enum RunCodingKeys: String, CodingKey { case _0 = "_0" }
     private enum RequestCodingKeys: String, CodingKey { case _0 = "_0" }
     private enum ApproveCodingKeys: String, CodingKey { case _0 = "_0" }
+    private enum ConfirmCodingKeys: String, CodingKey { case _0 = "_0" }
     private enum NotifyCodingKeys: String, CodingKey { case _0 = "_0" }
     private enum ChooseCodingKeys: String, CodingKey { case _0 = "_0" }
     private enum ForEachCodingKeys: String, CodingKey { case _0 = "_0" }

@@ -23,6 +23,10 @@ package struct PlanState: Hashable, Sendable, Codable {
     package var pause: Expression?
     /// The step's undo, which runs only if the runbook fails and has undo enabled.
     package var undo: RegionID?
+    /// The step's cleanup, which runs when its list is left.
+    package var cleanup: RegionID?
+    /// The questions that replace the routes of some outcomes, or `nil` if there are none.
+    package var asks: [FailureQuestion]?
     /// The maximum number of visits in one pass through its region.
     ///
     /// A backward jump needs more than one.
@@ -51,6 +55,8 @@ package struct PlanState: Hashable, Sendable, Codable {
         case timeout = "timeout"
         case pause = "pause"
         case undo = "undo"
+        case cleanup = "cleanup"
+        case asks = "asks"
         case maxVisits = "maxVisits"
         case routes = "routes"
         case outputs = "outputs"

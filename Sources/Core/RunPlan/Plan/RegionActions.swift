@@ -146,7 +146,7 @@ extension PlanAction {
         case .parallel(let action): action.branches.map(\.body)
         case .call(let action):
             [action.regions.main] + [action.regions.onFailure, action.regions.finally].compactMap { $0 }
-        case .probe, .wait, .run, .request, .approve, .notify, .choose, .set, .pause, .finish: []
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .set, .pause, .finish: []
         }
     }
 }
@@ -157,14 +157,14 @@ extension PlanState {
         switch self.action {
         case .choose(let action): action.branches.map(\.next) + [action.otherwise]
         case .finish: []
-        case .probe, .wait, .run, .request, .approve, .notify, .parallel, .forEach, .call, .set, .pause:
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .parallel, .forEach, .call, .set, .pause:
             [self.routes.succeeded]
         }
     }
 
-    /// The nested step lists, with the undo last.
+    /// The nested step lists, with the undo and the cleanup last.
     package var regions: [RegionID] {
-        self.action.regions + (self.undo.map { [$0] } ?? [])
+        self.action.regions + [self.undo, self.cleanup].compactMap { $0 }
     }
 }
 
@@ -186,8 +186,22 @@ extension Plan {
         self.states.contains { $0.state.step == step && self.holds(in: $0.state) { $0.action.acting != nil } }
     }
 
-    /// Whether the predicate is true for the state or for any nested state.
+    /// Whether the predicate is true for the state or for any nested state or its cleanup.
     package func holds(in state: PlanState, _ predicate: (PlanState) -> Bool) -> Bool {
-        predicate(state) || state.action.regions.contains { self[$0].states.contains { self.holds(in: $0, predicate) } }
+        predicate(state)
+            || state.action.regions.contains { region in
+                self[region].states.contains { inner in
+                    self.holds(in: inner, predicate) || self.cleanup(of: inner).map(predicate) ?? false
+                }
+            }
+    }
+
+    /// Returns the one step of a state's cleanup.
+    package func cleanup(of state: PlanState) -> PlanState? {
+        state.cleanup.flatMap { self[$0].states.first }
+    }
+
+    package var hasCleanup: Bool {
+        self.regions.contains { $0.role == .cleanup }
     }
 }

@@ -77,7 +77,7 @@ extension PlanAction {
         switch self {
         case .run(let action): action.effect
         case .request(let action): action.effect
-        case .probe, .wait, .approve, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
+        case .probe, .wait, .approve, .confirm, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
         }
     }
 
@@ -98,7 +98,7 @@ extension PlanAction {
                 timeout: action.timeout,
                 verify: action.verify
             )
-        case .probe, .wait, .approve, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
+        case .probe, .wait, .approve, .confirm, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
         }
     }
 }

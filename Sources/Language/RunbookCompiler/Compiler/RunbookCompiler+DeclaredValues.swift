@@ -93,7 +93,7 @@ extension StepSyntax {
         switch self.verb {
         case .run, .request, .invalid: true
         case .probe, .wait: self.probe?.yieldsText ?? true
-        case .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: false
+        case .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: false
         }
     }
 
@@ -106,7 +106,10 @@ extension StepSyntax {
 
     /// The step's outputs, or its inputs if it is a gate.
     var declaredValues: [DeclaredValueSyntax] {
-        if case .approve(let gate) = self.verb { gate.inputs } else { self.outputs }
+        switch self.verb {
+        case .approve(let gate), .confirm(let gate): gate.inputs
+        default: self.outputs
+        }
     }
 }
 

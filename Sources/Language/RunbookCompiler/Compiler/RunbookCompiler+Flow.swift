@@ -110,13 +110,16 @@ extension RunbookCompiler {
     }
 
     private func acts(_ state: PlanState) -> Bool {
-        switch state.action {
+        if let cleanup = state.cleanup, self.regions[cleanup.index].states.contains(where: self.acts) {
+            return true
+        }
+        return switch state.action {
         case .run, .request: state.action.effect?.isMutating ?? false
         case .forEach, .parallel, .call:
             state.action.regions.contains { region in
                 self.regions[region.index].states.contains { self.acts($0) }
             }
-        case .probe, .wait, .approve, .notify, .choose, .set, .pause, .finish: false
+        case .probe, .wait, .approve, .confirm, .notify, .choose, .set, .pause, .finish: false
         }
     }
 
@@ -146,13 +149,13 @@ extension RunbookCompiler {
         switch action {
         case .run, .request: action.effect?.endangersData ?? false
         case .forEach, .parallel, .call: true
-        case .probe, .wait, .approve, .notify, .choose, .set, .pause, .finish: false
+        case .probe, .wait, .approve, .confirm, .notify, .choose, .set, .pause, .finish: false
         }
     }
 
     private static func ungatedDangers(in region: RegionID, _ plan: Plan) -> [StepName] {
         let states = plan[region].states
-        guard !states.isEmpty, states.contains(where: { Self.mayEndangerData($0.action) }) else {
+        guard !states.isEmpty, states.contains(where: { Self.mayEndangerData($0.action) || $0.cleanup != nil }) else {
             return []
         }
         var graph = StateGraph(capacity: states.count)
@@ -160,7 +163,10 @@ extension RunbookCompiler {
             graph.append(state, withSuccess: !plan.isGate(state))
         }
         return graph.reachable(from: 0).states.flatMap { index -> [StepName] in
-            switch states[index].action {
+            if plan.cleanup(of: states[index])?.action.effect?.endangersData ?? false {
+                return [states[index].step]
+            }
+            return switch states[index].action {
             case .run, .request:
                 states[index].action.effect?.endangersData ?? false ? [states[index].step] : []
             case .forEach, .parallel:
@@ -168,7 +174,7 @@ extension RunbookCompiler {
             // The called runbook's own gates count. The caller must gate any remaining action.
             case .call(let action):
                 self.ungatedDangers(in: action.regions.main, plan).isEmpty ? [] : [states[index].step]
-            case .probe, .wait, .approve, .notify, .choose, .set, .pause, .finish: []
+            case .probe, .wait, .approve, .confirm, .notify, .choose, .set, .pause, .finish: []
             }
         }
     }
@@ -199,7 +205,7 @@ extension PlanState {
                 return
             }
             add(self.routes.succeeded)
-        case .probe, .wait, .run, .request, .approve, .notify, .parallel, .forEach, .call, .set, .pause:
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .parallel, .forEach, .call, .set, .pause:
             add(withSuccess ? self.routes.succeeded : nil)
         }
         add(self.routes.failed)

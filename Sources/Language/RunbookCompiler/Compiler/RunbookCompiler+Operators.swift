@@ -6,17 +6,11 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Compiles `approve` and `notify`.
+/// Compiles `approve`, `confirm` and `notify`.
 extension RunbookCompiler {
     mutating func approve(_ syntax: ApproveSyntax, _ scope: RegionScope) -> PlanAction? {
         let message = syntax.message.flatMap { self.template($0, in: scope.types) }
-        let from = syntax.from.compactMap { text -> Approver? in
-            guard let approver = Approver(text: text.value) else {
-                self.report(.badApprover(text.value, at: text.span))
-                return nil
-            }
-            return approver
-        }
+        let from = self.approvers(syntax.from)
         let needed = syntax.needed?.value ?? 1
         let hasRole = from.contains { if case .role = $0 { true } else { false } }
         let people = Set(from)
@@ -43,6 +37,38 @@ extension RunbookCompiler {
         )
         action.inputs = inputs.isEmpty ? nil : inputs
         return .approve(action)
+    }
+
+    mutating func confirm(_ syntax: ApproveSyntax, _ scope: RegionScope) -> PlanAction? {
+        let message = syntax.message.flatMap { self.template($0, in: scope.types) }
+        let from = self.approvers(syntax.from)
+        if let list = syntax.emptyChannels {
+            self.report(.emptyChannelList("confirm", at: list))
+        }
+        let inputs = syntax.inputs.compactMap { self.input($0, scope) }
+        guard let message else {
+            return nil
+        }
+        var action = ApproveAction(
+            message: message,
+            from: from,
+            needed: 1,
+            timeout: syntax.timeout?.value ?? .minutes(24 * 60),
+            onTimeout: .timedOut,
+            channels: syntax.channels.map(\.value)
+        )
+        action.inputs = inputs.isEmpty ? nil : inputs
+        return .confirm(action)
+    }
+
+    mutating func approvers(_ texts: [Spanned<String>]) -> [Approver] {
+        texts.compactMap { text in
+            guard let approver = Approver(text: text.value) else {
+                self.report(.badApprover(text.value, at: text.span))
+                return nil
+            }
+            return approver
+        }
     }
 
     private mutating func silence(_ syntax: ApproveSyntax) -> ApproveAction.Silence? {

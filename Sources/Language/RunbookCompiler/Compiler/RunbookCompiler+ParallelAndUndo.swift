@@ -7,7 +7,7 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Compiles `parallel` and `undo`.
+/// Compiles `parallel`, `undo` and `cleanup`.
 extension RunbookCompiler {
     mutating func parallel(_ syntax: ParallelSyntax, _ step: StepSyntax, _ scope: RegionScope) -> PlanAction? {
         let branches = syntax.branches.map { branch in
@@ -33,32 +33,58 @@ extension RunbookCompiler {
 
     /// Compiles the region that contains this step's undo.
     mutating func undo(of step: StepSyntax, _ scope: RegionScope) -> RegionID? {
-        guard let key = step.undoKey else {
-            return nil
+        step.undoKey.flatMap { self.region(.undo, step.undo.first, at: $0, beside: step, scope) }
+    }
+
+    /// Compiles the region that contains this step's cleanup.
+    mutating func cleanup(of step: StepSyntax, _ scope: RegionScope) -> RegionID? {
+        step.cleanupKey.flatMap { self.region(.cleanup, step.cleanup.first, at: $0, beside: step, scope) }
+    }
+
+    /// Rejects a call named `cleanup` in a plan with cleanups, because the keys of their steps could be the same.
+    mutating func checkCallsNamedCleanup(in plan: Plan) {
+        guard plan.hasCleanup else {
+            return
         }
+        for step in self.syntax.steps where step.name.value == "cleanup" {
+            if case .call = step.verb {
+                self.report(.reservedCallName(step.name.value, at: step.name.span))
+            }
+        }
+    }
+
+    private mutating func region(
+        _ role: RegionRole,
+        _ action: StepSyntax?,
+        at key: SourceSpan,
+        beside step: StepSyntax,
+        _ scope: RegionScope
+    ) -> RegionID? {
         var implied: Expression?
         switch step.verb {
         case .run(let run):
-            // The undo's targets are known only at run time. The undo of a local command is local.
+            // The targets are known only at run time.
             implied = run.targets == nil ? nil : Self.undone
         case .request, .call, .invalid: break
-        case .probe, .wait, .approve, .notify, .choose, .parallel, .forEach, .set, .pause, .finish:
-            let help = "only 'run', 'request' and 'call' can be undone"
-            self.report(.keyWithoutEffect("undo", verb: step.verb.word, at: key, help: help))
+        case .probe, .wait, .approve, .confirm, .notify, .choose, .parallel, .forEach, .set, .pause, .finish:
+            let help = "only 'run', 'request' and 'call' can \(role == .undo ? "be undone" : "have a cleanup")"
+            self.report(.keyWithoutEffect(role.rawValue, verb: step.verb.word, at: key, help: help))
             return nil
         }
-        guard let undo = step.undo.first else {
+        guard let action else {
             return nil
         }
         let id = RegionID(self.regions.count)
-        self.regions.append(PlanRegion(id: id, role: .undo, states: []))
+        self.regions.append(PlanRegion(id: id, role: role, states: []))
         var types = scope.types
         types.add("undone", .list(.record(ResultTypes.node)))
-        var inner = RegionScope(types: types, indices: StepIndices(), count: 1, role: .undo)
+        var inner = RegionScope(types: types, indices: StepIndices(), count: 1, role: role)
         inner.impliedTargets = implied
-        let state = self.state(undo, &inner)
+        var state = self.state(action, &inner)
+        // A cleanup has the name of its step, so reports tell them apart by their positions.
+        state.place = role == .cleanup ? Place(key) : state.place
         self.regions[id.index].states = [state]
-        var list = RuleRegion(steps: [undo])
+        var list = RuleRegion(steps: [action])
         list.add(state.action, inner, known: self.environment.steps, regions: self.regions)
         if case .run(let run) = step.verb, let act = list.acts.first, act.syntax.local?.value != true {
             act.nodes = act.nodes ?? run.targets?.nodes

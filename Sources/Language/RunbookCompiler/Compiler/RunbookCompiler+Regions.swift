@@ -13,7 +13,7 @@ struct RegionScope {
     let indices: StepIndices
     let count: Int
     let role: RegionRole
-    /// The default targets of an undo command: the nodes on which the undone action ran.
+    /// The default targets of an undo or a cleanup: the nodes on which the undone action ran.
     var impliedTargets: Expression?
     /// The step being compiled.
     var current = 0
@@ -95,7 +95,7 @@ extension RunbookCompiler {
     private func outerScope(of role: RegionRole) -> TypeScope {
         var scope = self.environment.selectionsOnly
         switch role {
-        case .main, .called, .loop, .branch, .undo: break
+        case .main, .called, .loop, .branch, .undo, .cleanup: break
         case .onFailure, .finally: scope.addSteps(of: .main)
         }
         return scope
@@ -128,6 +128,8 @@ extension RunbookCompiler {
         state.outputs = self.outputs(of: step)
         state.maxOutput = self.maxOutput(of: step)
         state.undo = self.undo(of: step, scope)
+        state.cleanup = self.cleanup(of: step, scope)
+        state.asks = self.asks(of: step, &state.routes)
         state.retry = step.retry.flatMap { self.retry($0, of: step) }
         self.checkKeys(step)
         return state
@@ -136,7 +138,7 @@ extension RunbookCompiler {
     private static func canTimeOut(_ verb: VerbSyntax) -> Bool {
         switch verb {
         case .probe, .wait, .run, .request: true
-        case .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish, .invalid: false
+        case .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish, .invalid: false
         }
     }
 
@@ -211,7 +213,8 @@ extension RunbookCompiler {
             if !self.isRepeatable(request), !self.isUnreadable("repeat", in: step) {
                 self.report(.retryOfNever(at: syntax.span, repeating: request.repeating?.span ?? step.verbSpan))
             }
-        case .probe, .wait, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish, .invalid:
+        case .probe, .wait, .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish,
+            .invalid:
             return nil
         }
         var backoff = Retry.Backoff.fixed
@@ -264,10 +267,12 @@ extension RunbookCompiler {
             )
         }
         if let timeout = step.timeout?.span ?? step.computedTimeout?.span, !Self.canTimeOut(step.verb) {
-            let isGate = if case .approve = step.verb { true } else { false }
             let help =
-                isGate
-                ? "write 'timeout' inside 'approve', beside 'on_timeout'" : "use 'deadline' to limit the whole step"
+                switch step.verb {
+                case .approve: "write 'timeout' inside 'approve', beside 'on_timeout'"
+                case .confirm: "write 'timeout' inside 'confirm'"
+                default: "use 'deadline' to limit the whole step"
+                }
             self.report(.keyWithoutEffect("timeout", verb: verb, at: timeout, help: help))
         }
         if case .finish = step.verb, let next = step.next {

@@ -16,6 +16,7 @@ extension RunbookCompiler {
         case .run(let syntax): self.run(syntax, step, &scope)
         case .request(let syntax): self.request(syntax, step, scope)
         case .approve(let syntax): self.approve(syntax, scope)
+        case .confirm(let syntax): self.confirm(syntax, scope)
         case .notify(let syntax): self.notify(syntax, scope)
         case .choose(let syntax): self.choose(syntax, scope)
         case .parallel(let syntax): self.parallel(syntax, step, scope)

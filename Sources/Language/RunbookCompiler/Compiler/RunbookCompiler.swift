@@ -151,6 +151,11 @@ package struct RunbookCompiler {
         var regions = plan.runbookRegions
         regions.main = main
         if role == .main {
+            let isNew = { (state: PlanState) in
+                state.cleanup != nil || state.asks != nil || state.action.verb == "confirm"
+            }
+            plan.format = plan.regions.contains { $0.states.contains(where: isNew) } ? 2 : 1
+            self.checkCallsNamedCleanup(in: plan)
             if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasErrors, !self.earlier.hasErrors {
                 self.checkParametersAreGiven(plan)
             }

@@ -197,7 +197,8 @@ final class StepTypes {
                 for value in values {
                     self.definitions[value.name.value, default: []] += value.value.map { [$0] } ?? []
                 }
-            case .probe, .wait, .run, .approve, .notify, .choose, .request, .call, .pause, .finish, .invalid: break
+            case .probe, .wait, .run, .approve, .confirm, .notify, .choose, .request, .call, .pause, .finish, .invalid:
+                break
             }
         }
     }
@@ -402,6 +403,9 @@ extension StepSyntax {
         case .approve(let gate):
             gate.inputs.recordType(named: "inputs").map { ResultTypes.gateStep.adding("inputs", $0) }
                 ?? ResultTypes.gateStep
+        case .confirm(let gate):
+            gate.inputs.recordType(named: "inputs").map { ProbeResult.anything.stepType.adding("inputs", $0) }
+                ?? ProbeResult.anything.stepType
         case .forEach: Self.loopType
         case .parallel(let parallel): ResultTypes.step(branches: parallel.branches.map(\.name.value))
         case .notify, .choose, .call, .set, .pause, .finish, .invalid: ProbeResult.anything.stepType

@@ -115,8 +115,10 @@ enum CommonMistakeRules {
                 continue
             }
             let undoing = act.step.undo.map(\.allCommands).joined(separator: "\n")
+            let cleaning = act.step.cleanup.map(\.allCommands).joined(separator: "\n")
             let isEnded = pair.ends.contains { end in
-                ending.holds(end) || act.typed.holds(end) || undoing.holds(end) && rules.plan.undoesOnFailure == true
+                ending.holds(end) || cleaning.holds(end) || act.typed.holds(end)
+                    || undoing.holds(end) && rules.plan.undoesOnFailure == true
             }
             guard !isEnded else {
                 continue
@@ -126,7 +128,8 @@ enum CommonMistakeRules {
                     Code(428),
                     "\(pair.what) set by '\(act.step.name.value)' stays in place if the run ends early",
                     at: act.step.name.span,
-                    help: "remove it in 'finally:', which runs however the run ends: \(pair.ends[0])"
+                    help:
+                        "remove it in the step's 'cleanup:' or in 'finally:', which run however the run ends: \(pair.ends[0])"
                 )
             )
         }

@@ -130,11 +130,11 @@ struct LintRules {
         return ofActs + CommandRules.check(regions) + ArgumentListRules.check(regions)
     }
 
-    /// The undo regions.
+    /// The regions of undos and cleanups.
     ///
     /// Each is checked in isolation, because the text does not show when it runs.
     private var undoRegions: [RuleRegion] {
-        self.plan.regions.filter { $0.role == .undo }.compactMap { self.lists[$0.id] }
+        self.plan.regions.filter { $0.role == .undo || $0.role == .cleanup }.compactMap { self.lists[$0.id] }
     }
 
     /// The lists of steps, loops included, outermost first.

@@ -154,7 +154,7 @@ extension RuleRegion.Action {
 extension RuleRegion {
     /// Whether any step in this list may restart a node.
     fileprivate var startsAgain: Bool {
-        self.steps.indices.contains { self.mayStartAgain($0) }
+        self.steps.indices.contains { self.mayStartAgain($0) || self.steps[$0].startingCleanup != nil }
     }
 
     fileprivate func mayStartAgain(_ index: Int) -> Bool {
@@ -162,7 +162,7 @@ extension RuleRegion {
         case .run: self.states[index].action.effect == .starts || self.states[index].action.effect == .restarts
         // Nested steps are not inspected, so assume that they may.
         case .call, .forEach, .parallel: true
-        case .probe, .wait, .request, .approve, .notify, .choose, .set, .pause, .finish, .invalid: false
+        case .probe, .wait, .request, .approve, .confirm, .notify, .choose, .set, .pause, .finish, .invalid: false
         }
     }
 }

@@ -140,7 +140,11 @@ struct OrderRules {
         let start = region.acts.first { $0.index > act.index && $0.effect == .starts }
         guard let back = act.restarts ? act : start.map({ Disruption(index: $0.index, step: $0.step, restarts: false) })
         else {
+            // Nothing follows a cleanup, so only its own `verify` can show that the node is back.
             return found
+                + region.steps.filter { $0.startingCleanup.map { $0.verify == nil } ?? false }.prefix(1).map {
+                    .neverProbes(after: $0)
+                }
         }
         return found + self.uncheckedIteration(region, after: back)
     }
@@ -175,7 +179,7 @@ struct OrderRules {
 }
 
 extension RuleRegion {
-    /// Whether the step's success may show that this iteration's node is back, or that an operator approved continuing.
+    /// Whether the step's success may show that this iteration's node is back, or that an operator let the run continue.
     fileprivate func isGate(_ index: Int, for back: OrderRules.Disruption) -> Bool {
         let step = self.steps[index]
         switch step.verb {
@@ -183,13 +187,26 @@ extension RuleRegion {
             return wait.until?.cel?.freeNames.isEmpty != true && !step.isAboutAnotherNode(than: back.step)
         case .probe: return !step.isAboutAnotherNode(than: back.step)
         case .call: return self.calls.contains { $0.index == index && $0.probing }
-        case .approve, .forEach, .parallel: return true
+        case .approve, .confirm, .forEach, .parallel: return true
         case .run, .request, .notify, .choose, .set, .pause, .finish, .invalid: return step.verify != nil
         }
     }
 }
 
 extension StepSyntax {
+    /// The step's cleanup, if it starts or restarts something.
+    var startingCleanup: StepSyntax? {
+        self.cleanup.first { cleanup in
+            guard case .run(let run) = cleanup.verb else {
+                return false
+            }
+            if case .service(_, let verb)? = run.command {
+                return ["start", "restart"].contains(verb.value)
+            }
+            return run.effect?.value == .starts || run.effect?.value == .restarts
+        }
+    }
+
     /// Whether it targets one fixed node in every iteration, while the other step does not.
     fileprivate func isAboutAnotherNode(than other: StepSyntax) -> Bool {
         guard case .list(let nodes)? = self.targets?.cel?.root.kind, nodes.count == 1,

@@ -228,7 +228,7 @@ struct RuleRegion {
         case .call:
             guard case .call(let call) = action else { break }
             self.calls.append(Call(index: index, step: step, call, among: regions))
-        case .set, .pause, .finish, .invalid: break
+        case .confirm, .set, .pause, .finish, .invalid: break
         }
         if isJunction { self.junctions.append(index) }
         if step.deadline != nil { self.stepsWithDeadline.append(step) }
@@ -277,7 +277,7 @@ struct RuleRegion {
     func graph(withoutPassing isPassage: (Int) -> Bool) -> StateGraph {
         var graph = StateGraph(capacity: self.states.count)
         for index in self.states.indices {
-            if isPassage(index), self.states[index].when == nil {
+            if isPassage(index), self.states[index].when == nil, !self.states[index].mayBeSkippedByOperator {
                 graph.append(self.states[index], withSuccess: false)
             } else {
                 graph.appendState(of: self.graph)

@@ -129,7 +129,7 @@ enum TimeRules {
     private static func beyondDeadline(_ step: StepSyntax, _ rules: LintRules) -> [Diagnostic] {
         let timeout: Spanned<Milliseconds>? =
             switch step.verb {
-            case .approve(let gate): gate.timeout
+            case .approve(let gate), .confirm(let gate): gate.timeout
             case .pause(let length): Milliseconds(text: length.text).map { Spanned($0, at: length.span) }
             default: step.timeout
             }
@@ -157,7 +157,7 @@ enum TimeRules {
         let firstAct = region.acts.first { $0.effect.isMutating }?.index ?? .max
         return region.waits.compactMap { index in
             let step = region.steps[index]
-            guard step.routes.isEmpty, !self.isFinalCheck(index, in: region, rules) else {
+            guard step.routes.isEmpty, step.asks.isEmpty, !self.isFinalCheck(index, in: region, rules) else {
                 return nil
             }
             let isHalfWay = firstAct < index

@@ -27,6 +27,7 @@ extension KeyTable {
         Key("run", .table(.run), "Runs a command on each target, in batches."),
         Key("request", .table(.request), "Sends one HTTP request from the engine's machine."),
         Key("approve", .table(.approve), "Waits until enough approvers agree."),
+        Key("confirm", .table(.confirm), "Waits until an operator has done a manual step. It is not an approval."),
         Key("notify", .table(.notify), "Sends a message to channels."),
         Key(
             "choose",
@@ -51,6 +52,10 @@ extension KeyTable {
 
     static let undoVerbs: [Key] = verbs.filter { ["run", "request", "call"].contains($0.name) }
 
+    static let cleanupVerbs: [Key] = verbs.filter { ["run", "request"].contains($0.name) }
+
+    private static let failureRoute = ValueType.either(.stepName, .table(.askRoute))
+
     private static let flowKeys: [Key] = [
         Key("steps", .steps, "The body of 'for_each'. Outside the loop, 'steps.ID.items' is the list of iterations."),
         Key(
@@ -69,18 +74,31 @@ extension KeyTable {
             "The action that reverses this step if the runbook fails and undoes. In it, 'undone' lists the affected nodes, latest first."
         ),
         Key(
+            "cleanup",
+            .table(.cleanup),
+            "The action that runs when this step's list is left, however that happens, if the step took effect. In it, 'undone' lists the affected nodes, latest first."
+        ),
+        Key(
             "max_visits",
             .int(1...1_000),
             "The number of times that a run may enter this step. The target of a backward jump needs it."
         ),
         Key("next", .stepName, "The next step, if it is not the one below."),
-        Key("if_failed", .stepName, "The next step after any unsuccessful outcome that has no route of its own."),
-        Key("if_timed_out", .stepName, "The next step after a timeout."),
-        Key("if_refused", .stepName, "The next step after a refusal by 'require', a limit or an approver."),
+        Key(
+            "if_failed",
+            failureRoute,
+            "The next step, or a question, after any unsuccessful outcome that has no route of its own."
+        ),
+        Key("if_timed_out", failureRoute, "The next step, or a question, after a timeout."),
+        Key(
+            "if_refused",
+            failureRoute,
+            "The next step, or a question, after a refusal by 'require', a limit or an approver."
+        ),
         Key("if_in_doubt", .stepName, "The next step if it is unknown whether the action happened."),
     ]
 
-    /// The keys that a step and an undo have in common.
+    /// The keys that a step, an undo and a cleanup have in common.
     private static let stepOptions: KeyTable = KeyTable(
         "step_options",
         [
@@ -107,6 +125,28 @@ extension KeyTable {
         including: [.stepOptions],
         undoVerbs,
         rules: [.exactlyOne(of: undoVerbs.map(\.name))]
+    )
+
+    static let cleanup: KeyTable = KeyTable(
+        "cleanup",
+        including: [.stepOptions],
+        cleanupVerbs,
+        rules: [.exactlyOne(of: cleanupVerbs.map(\.name))]
+    )
+
+    static let askRoute = KeyTable(
+        "ask_route",
+        [
+            Key(
+                "ask",
+                ValueType.texts.with(["minItems": 1]),
+                required: true,
+                "The users who choose between retry, skip and abort, such as role:sre or person:ada, or 'anyone'."
+            ),
+            Key("timeout", .duration, "The time to answer, after which the run aborts. Defaults to 1h."),
+            Key("channels", ValueType.texts.with(["minItems": 1]), "The channels that receive the question."),
+            Key("retries", .int(1...20), "The most retries that operators can choose. Defaults to 3."),
+        ]
     )
 
     static let retry = KeyTable(

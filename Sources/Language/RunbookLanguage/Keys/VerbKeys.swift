@@ -157,6 +157,25 @@ extension KeyTable {
         ]
     )
 
+    static let confirm = KeyTable(
+        "confirm",
+        [
+            Key("message", .text, required: true, "The instructions for the operator."),
+            Key(
+                "from",
+                ValueType.texts.with(["minItems": 1]),
+                "The users who may answer, such as role:dba or person:ada. Defaults to any operator."
+            ),
+            Key("timeout", .duration, "The time to answer, after which the step times out. Defaults to 24h."),
+            Key("channels", ValueType.texts.with(["minItems": 1]), "The channels that receive the instructions."),
+            Key(
+                "inputs",
+                .map(.table(.input), keys: .runbookIdentifier),
+                "Values that the operator enters. Expressions read them as 'steps.ID.inputs.NAME'."
+            ),
+        ]
+    )
+
     static let notify = KeyTable(
         "notify",
         [

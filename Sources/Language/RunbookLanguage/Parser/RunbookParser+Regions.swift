@@ -7,7 +7,7 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// Verbs and keys that hold other steps: `parallel`, `call`, `undo`, `on_failure`.
+/// Verbs and keys that hold other steps: `parallel`, `call`, `undo`, `cleanup`, `on_failure`.
 extension RunbookParser {
     func parallel(_ reader: inout MappingReader) -> ParallelSyntax {
         let join = reader.text("join").flatMap(self.join)
@@ -64,10 +64,28 @@ extension RunbookParser {
     func undo(_ node: YAMLNode, of name: Spanned<String>?) -> StepSyntax? {
         let what = name.map { "the undo of '\($0.value)'" } ?? "'undo'"
         let help = "give the reverse action: 'undo: { run: { service: kafka, do: start } }'"
-        guard var reader = MappingReader(node, what: what, keys: .undo, sink: self.sink, help: help) else {
+        let reader = MappingReader(node, what: what, keys: .undo, sink: self.sink, help: help)
+        return self.action(node, reader, among: KeyTable.undoVerbs, of: name)
+    }
+
+    /// Parses a step's cleanup, which is an action without its own name.
+    func cleanup(_ node: YAMLNode, of name: Spanned<String>?) -> StepSyntax? {
+        let what = name.map { "the cleanup of '\($0.value)'" } ?? "'cleanup'"
+        let help = "give one action: 'cleanup: { run: { command: [lbctl, undrain], effect: changes } }'"
+        let reader = MappingReader(node, what: what, keys: .cleanup, sink: self.sink, help: help)
+        return self.action(node, reader, among: KeyTable.cleanupVerbs, of: name)
+    }
+
+    private func action(
+        _ node: YAMLNode,
+        _ reader: MappingReader?,
+        among verbs: [Key],
+        of name: Spanned<String>?
+    ) -> StepSyntax? {
+        guard var reader else {
             return nil
         }
-        let verb = self.verb(&reader, among: Self.undoingVerbs)
+        let verb = self.verb(&reader, among: verbs.map(\.name))
         let keys = self.commonKeys(from: &reader)
         reader.finish(reportingUnknownKeys: verb != nil)
         return StepSyntax(

@@ -11,9 +11,6 @@ extension RunbookParser {
     /// The verbs of the language, in the order the documentation has them.
     static let verbs = KeyTable.verbs.map(\.name)
 
-    /// The verbs that can undo a step.
-    static let undoingVerbs = KeyTable.undoVerbs.map(\.name)
-
     func steps(_ node: YAMLNode, of what: String, under key: String) -> [StepSyntax] {
         guard case .sequence(let elements) = node.kind else {
             let help = "begin each step with '- id: NAME'"
@@ -62,7 +59,11 @@ extension RunbookParser {
         own.maxOutput = self.maxOutput(&reader)
         own.next = reader.text("next")
         own.isTimeoutMisspelt = verb != nil && !keys.hasTimeout && reader.hasMisspelling(of: ["timeout"])
-        own.routes = self.routes(&reader)
+        (own.routes, own.asks) = self.routes(&reader)
+        if let cleanup = reader.pair("cleanup") {
+            own.cleanup = [self.cleanup(cleanup.value, of: name)].compactMap { $0 }
+            own.cleanupKey = cleanup.key.span
+        }
         if let undo = reader.pair("undo") {
             own.undo = [self.undo(undo.value, of: name)].compactMap { $0 }
             own.undoKey = undo.key.span
@@ -86,13 +87,39 @@ extension RunbookParser {
         return keys
     }
 
-    private func routes(_ reader: inout MappingReader) -> [RouteSyntax] {
-        Self.routeKeys.compactMap { key, outcome in
-            guard let pair = reader.pair(key), let step = reader.text(pair.value, key) else {
-                return nil
+    private func routes(_ reader: inout MappingReader) -> ([RouteSyntax], [AskSyntax]) {
+        var (routes, asks): ([RouteSyntax], [AskSyntax]) = ([], [])
+        for (key, outcome) in Self.routeKeys {
+            guard let pair = reader.pair(key) else {
+                continue
             }
-            return RouteSyntax(outcome: outcome, key: pair.key.span, step: step)
+            if case .mapping = pair.value.kind {
+                asks += [self.ask(pair, after: outcome)].compactMap { $0 }
+            } else if let step = reader.text(pair.value, key) {
+                routes.append(RouteSyntax(outcome: outcome, key: pair.key.span, step: step))
+            }
         }
+        return (routes, asks)
+    }
+
+    private func ask(_ route: YAMLPair, after outcome: Outcome) -> AskSyntax? {
+        let what = "'\(route.key.text)'"
+        guard var reader = MappingReader(route.value, what: what, keys: .askRoute, sink: self.sink) else {
+            return nil
+        }
+        defer { reader.finish() }
+        let help = "name who is asked: ask: [role:sre], or ask: anyone"
+        let from = self.requiredTexts("ask", &reader, because: help)
+        self.rejectEmptyList("ask", &reader, help: help)
+        return AskSyntax(
+            outcome: outcome,
+            key: route.key.span,
+            from: from.map(\.value) == ["anyone"] ? [] : from,
+            timeout: reader.interval("timeout"),
+            channels: reader.texts("channels") ?? [],
+            emptyChannels: self.emptyList("channels", &reader),
+            retries: reader.int("retries")
+        )
     }
 
     private static let routeKeys: [(String, Outcome)] = [

@@ -45,6 +45,7 @@ extension RunbookParser {
         "run": "write run: { targets: ensemble, service: zookeeper, do: restart }",
         "request": "write request: { url: \"http://…\", effect: reads }",
         "approve": "write approve: { message: …, from: [role:sre], timeout: 15m, on_timeout: refused }",
+        "confirm": "write confirm: { message: … }",
         "notify": "write notify: { channels: [oncall], message: … }",
         "parallel": "write parallel: { branches: … }",
         "for_each": "write for_each: { as: node, in: ensemble }",
@@ -90,6 +91,7 @@ extension RunbookParser {
         case "run": return .run(self.run(&reader))
         case "request": return .request(self.request(&reader))
         case "approve": return .approve(self.approve(&reader))
+        case "confirm": return .confirm(self.confirm(&reader))
         case "notify":
             return .notify(
                 NotifySyntax(
@@ -115,7 +117,7 @@ extension RunbookParser {
         }
     }
 
-    private func requiredTexts(
+    func requiredTexts(
         _ key: String,
         _ reader: inout MappingReader,
         because help: String
@@ -127,8 +129,15 @@ extension RunbookParser {
     }
 
     /// Returns the position of a literal empty list.
-    private func emptyList(_ key: String, _ reader: inout MappingReader) -> SourceSpan? {
+    func emptyList(_ key: String, _ reader: inout MappingReader) -> SourceSpan? {
         reader.take(key).flatMap { $0.sequence?.isEmpty ?? false ? $0.span : nil }
+    }
+
+    /// Reports an empty list of users, which would otherwise admit every operator.
+    func rejectEmptyList(_ key: String, _ reader: inout MappingReader, help: String) {
+        if let node = reader.take(key), node.sequence?.isEmpty ?? false {
+            self.sink.report(.wrongShape("'\(key)'", needed: "at least one role or person", found: node, help: help))
+        }
     }
 
     private func requiredTemplate(
@@ -223,6 +232,19 @@ extension RunbookParser {
             inputs: self.inputs(&reader),
             span: reader.span,
             isTimeoutMisspelt: reader.hasMisspelling(of: ["timeout"])
+        )
+    }
+
+    private func confirm(_ reader: inout MappingReader) -> ApproveSyntax {
+        self.rejectEmptyList("from", &reader, help: "remove 'from' to let any operator confirm the step")
+        return ApproveSyntax(
+            message: self.requiredTemplate("message", &reader, because: "add the instructions for the operator"),
+            from: (reader.texts("from") ?? []).compactMap { reader.plain($0, "from") },
+            timeout: reader.interval("timeout"),
+            channels: reader.texts("channels") ?? [],
+            emptyChannels: self.emptyList("channels", &reader),
+            inputs: self.inputs(&reader),
+            span: reader.span
         )
     }
 

@@ -9,12 +9,12 @@ package enum StepKeys {
     package static func withoutEffect(beside verb: String) -> Set<String> {
         switch verb {
         case "run", "request": ["steps"]
-        case "probe", "wait": ["steps", "require", "retry", "verify", "undo"]
+        case "probe", "wait": ["steps", "require", "retry", "verify", "undo", "cleanup"]
         case "call": ["steps", "require", "retry", "verify", "timeout", "outputs", "max_output"]
-        case "for_each": ["require", "retry", "verify", "timeout", "undo", "outputs", "max_output"]
+        case "for_each": ["require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output"]
         case "choose", "finish":
-            ["steps", "require", "retry", "verify", "timeout", "undo", "next", "outputs", "max_output"]
-        default: ["steps", "require", "retry", "verify", "timeout", "undo", "outputs", "max_output"]
+            ["steps", "require", "retry", "verify", "timeout", "undo", "cleanup", "next", "outputs", "max_output"]
+        default: ["steps", "require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output"]
         }
     }
 }

@@ -43,7 +43,7 @@ package struct FailureSyntax: Sendable {
 }
 
 extension StepSyntax {
-    /// Calls `body` with every list of steps inside this step, that of `undo` excepted.
+    /// Calls `body` with every list of steps inside this step, those of `undo` and `cleanup` excepted.
     package func eachList(_ body: ([StepSyntax]) -> Void) {
         switch self.verb {
         case .forEach(let loop): body(loop.steps)
@@ -51,7 +51,9 @@ extension StepSyntax {
             for branch in parallel.branches {
                 body(branch.steps)
             }
-        case .probe, .wait, .run, .request, .approve, .notify, .choose, .call, .set, .pause, .finish, .invalid: break
+        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .call, .set, .pause, .finish,
+            .invalid:
+            break
         }
     }
 }

@@ -247,6 +247,11 @@ package final class StepSyntax: Sendable {
     /// The undo, as a list of zero or one steps.
     package let undo: [StepSyntax]
     package let undoKey: SourceSpan?
+    /// The cleanup, as a list of zero or one steps.
+    package let cleanup: [StepSyntax]
+    package let cleanupKey: SourceSpan?
+    /// The routes that ask an operator, which are not among ``routes``.
+    package let asks: [AskSyntax]
     package let outputs: [DeclaredValueSyntax]
     package let maxOutput: Spanned<Int>?
     /// The values of unknown keys, which may have been meant as jump targets.
@@ -274,6 +279,9 @@ package final class StepSyntax: Sendable {
         self.routes = own.routes
         self.undo = own.undo
         self.undoKey = own.undoKey
+        self.cleanup = own.cleanup
+        self.cleanupKey = own.cleanupKey
+        self.asks = own.asks
         self.outputs = own.outputs
         self.maxOutput = own.maxOutput
         self.unknownKeyValues = own.unknownKeyValues
@@ -301,6 +309,9 @@ package final class StepSyntax: Sendable {
         var routes: [RouteSyntax] = []
         var undo: [StepSyntax] = []
         var undoKey: SourceSpan?
+        var cleanup: [StepSyntax] = []
+        var cleanupKey: SourceSpan?
+        var asks: [AskSyntax] = []
         var outputs: [DeclaredValueSyntax] = []
         var maxOutput: Spanned<Int>?
         var unknownKeyValues: [String] = []
@@ -311,6 +322,19 @@ package struct RouteSyntax: Sendable {
     package var outcome: Outcome
     package var key: SourceSpan
     package var step: Spanned<String>
+}
+
+/// A route that asks an operator, such as `if_failed: { ask: [role:sre] }`.
+package struct AskSyntax: Sendable {
+    package var outcome: Outcome
+    package var key: SourceSpan
+    /// Empty for `anyone`.
+    package var from: [Spanned<String>]
+    package var timeout: Spanned<Milliseconds>?
+    package var channels: [Spanned<String>]
+    /// The position of `channels`, if it is an empty list.
+    package var emptyChannels: SourceSpan?
+    package var retries: Spanned<Int>?
 }
 
 package final class RetrySyntax: Sendable {

@@ -12,6 +12,7 @@ package indirect enum VerbSyntax: Sendable {
     case run(RunSyntax)
     case request(RequestSyntax)
     case approve(ApproveSyntax)
+    case confirm(ApproveSyntax)
     case notify(NotifySyntax)
     case choose(ChooseSyntax)
     case parallel(ParallelSyntax)
@@ -32,6 +33,7 @@ package indirect enum VerbSyntax: Sendable {
         case .run: "run"
         case .request: "request"
         case .approve: "approve"
+        case .confirm: "confirm"
         case .notify: "notify"
         case .choose: "choose"
         case .parallel: "parallel"

@@ -343,6 +343,10 @@ package struct GateDetail: Hashable, Sendable, Codable {
     package var worstMilliseconds: Int64?
     /// The reason that the caller cannot approve.
     package var obstacle: String?
+    /// `approval`, `manual_step` or `failure`.
+    package var kind: String?
+    /// The answers of a manual step, or those that are offered after a failure.
+    package var answers: [String]?
 
     package init(
         step: String,
@@ -388,5 +392,7 @@ package struct GateDetail: Hashable, Sendable, Codable {
         case laterSteps = "later_steps"
         case worstMilliseconds = "worst_ms"
         case obstacle = "obstacle"
+        case kind = "kind"
+        case answers = "answers"
     }
 }

@@ -114,6 +114,15 @@ extension Principal {
         }
     }
 
+    /// Refuses a caller who may not answer a run's manual steps and its questions after failures.
+    ///
+    /// The requester needs only the permission to start the runbook.
+    func requirePermission(toAnswer binding: RunBinding, inEach clusters: [String]) throws(ControlFailure) {
+        if self.name != binding.requestedBy || !self.may(.start, on: binding.plan.runbook, inEach: clusters) {
+            try self.require(.approve, on: binding.plan.runbook, inEach: clusters)
+        }
+    }
+
     /// Refuses a caller who may not freeze or unfreeze what a request names.
     func requireFreezePermission(
         for request: DaemonRequest,

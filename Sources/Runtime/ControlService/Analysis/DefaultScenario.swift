@@ -152,16 +152,18 @@ struct DefaultScenario {
     /// One line for each person that a gate names, and enough approvers with the roles that gates name.
     private var people: [String] {
         var (roles, names, needed) = (Set<String>(), Set<String>(), 0)
-        for case .approve(let gate) in self.plan.regions.flatMap(\.states).map(\.action) {
-            needed = max(needed, gate.needed)
-            for approver in gate.from {
+        var asksAnyone = false
+        for state in self.plan.regions.flatMap(\.states) where state.action.gate != nil || state.asks != nil {
+            needed = max(needed, state.action.gate?.needed ?? 1)
+            asksAnyone = asksAnyone || state.addressees.isEmpty
+            for approver in state.addressees {
                 switch approver {
                 case .role(let role): roles.insert(role)
                 case .person(let name): names.insert(name.text)
                 }
             }
         }
-        let approvers = names.sorted() + (0..<(roles.isEmpty ? 0 : needed)).map { "approver\($0 + 1)" }
+        let approvers = names.sorted() + (0..<(roles.isEmpty && !asksAnyone ? 0 : needed)).map { "approver\($0 + 1)" }
         let list = roles.sorted().map(Self.quoted).joined(separator: ", ")
         return approvers.map { "  \(Self.quoted($0)): { roles: [\(list)], after: { min: 30s, max: 3m } }" }
     }

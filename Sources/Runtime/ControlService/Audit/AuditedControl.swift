@@ -137,7 +137,7 @@ extension OperatorRequest: AuditedRequest {
     var operation: String {
         switch self {
         case .question: "show question"
-        case .vote(_, _, let decision, _, _, _, _): decision == .granted ? "approve" : "deny"
+        case .vote(_, _, let decision, _, _, _, _): decision.command
         case .cancel, .undo: "cancel"
         case .pause: "pause"
         case .resume: "resume"

@@ -25,7 +25,8 @@ extension ApprovalGate {
             step: self.gate.step,
             message: self.gate.message + earlier,
             digest: self.gate.digest,
-            inputs: inputs
+            inputs: inputs,
+            awaited: self.gate.kind.noun
         )
     }
 

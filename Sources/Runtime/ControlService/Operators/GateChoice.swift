@@ -9,6 +9,8 @@ import RunVocabulary
 struct GateChoice {
     let step: String?
     let digest: String?
+    /// The object of "waiting for" in an error.
+    var awaited = "approval"
 
     func gate(in machine: RunMachine, of run: RunID) throws(ControlFailure) -> ApprovalGate {
         let gates = machine.openGates
@@ -18,13 +20,15 @@ struct GateChoice {
             if let gate = gates.first(where: { $0.gate.step.text == step }) {
                 return gate
             }
-            let hint = gates.isEmpty ? "no approval is pending" : "approval is pending at \(names)"
-            problem = "is not waiting for approval at '\(step)': \(hint)"
+            let hint = gates.first.map { "\($0.gate.kind.noun) is pending at \(names)" } ?? "no approval is pending"
+            problem = "is not waiting for \(self.awaited) at '\(step)': \(hint)"
         } else if let gate = gates.first(where: { gates.count == 1 || self.digest.map($0.gate.hasDigest) == true }) {
             return gate
         } else {
             problem =
-                gates.isEmpty ? "is not waiting for approval" : "is waiting for several approvals; name one of \(names)"
+                gates.isEmpty
+                ? "is not waiting for \(self.awaited)"
+                : "is waiting for several \(gates.allSatisfy { $0.gate.kind == .approval } ? "approvals" : "answers"); name one of \(names)"
         }
         throw ControlFailure(.conflict, "run \(run) \(problem)")
     }

@@ -48,7 +48,11 @@ package struct OperatorService: Sendable {
         if !principal.may(request.action, on: Permission.everything) {
             let binding = try await run.machine().binding
             let clusters = self.configuration.clusterNames(of: binding)
-            try principal.require(request.action, on: binding.plan.runbook, inEach: clusters)
+            if case .vote(_, _, let decision, _, _, _, _) = request, !decision.isAboutApproval {
+                try principal.requirePermission(toAnswer: binding, inEach: clusters)
+            } else {
+                try principal.require(request.action, on: binding.plan.runbook, inEach: clusters)
+            }
         }
         switch request {
         case .question(_, let step):
@@ -59,7 +63,7 @@ package struct OperatorService: Sendable {
                 in: run.id
             )
         case .vote(_, let step, let decision, let digest, let comment, let other, let inputs):
-            let (name, roles) = try self.voter(principal, speakingFor: other)
+            let (name, roles) = try self.voter(principal, casting: decision, speakingFor: other)
             let cast = Cast(
                 name: name,
                 roles: roles,
@@ -68,7 +72,12 @@ package struct OperatorService: Sendable {
                 inputs: inputs,
                 isRemote: principal.isRemote
             )
-            return try await self.vote(cast, at: GateChoice(step: step, digest: digest), of: run)
+            let choice = GateChoice(
+                step: step,
+                digest: digest,
+                awaited: decision.isAboutApproval ? "approval" : "an answer"
+            )
+            return try await self.vote(cast, at: choice, of: run)
         case .cancel(_, let because):
             try principal.requireOperator()
             return try await self.cancel(run, by: principal.name, because: because)
@@ -106,10 +115,11 @@ package struct OperatorService: Sendable {
 
     private func voter(
         _ principal: Principal,
+        casting decision: OperatorRequest.VoteDecision,
         speakingFor other: String?
     ) throws(ControlFailure) -> (name: PersonName, roles: [String]) {
         guard let other else {
-            try principal.requireListed()
+            try decision.isAboutApproval ? principal.requireListed() : principal.requireOperator()
             return (principal.name, principal.roles)
         }
         guard self.configuration.allowsSpeakingForOthers, !principal.isRemote else {
@@ -149,14 +159,21 @@ package struct OperatorService: Sendable {
                     + "'selfheal show \(run.id)' prints the current question"
             )
         }
+        guard let decision = gate.answers.first(where: { $0.rawValue == cast.decision.rawValue }) else {
+            throw ControlFailure(
+                .conflict,
+                "'\(gate.step)' of run \(run.id) is waiting for \(gate.awaited). "
+                    + gate.commands(in: run.id).joined(separator: ". ")
+            )
+        }
         let step = gate.step
         var draft = Vote(
             person: cast.name,
             roles: cast.roles,
-            decision: cast.decision == .granted ? .granted : .denied,
+            decision: decision,
             digest: gate.digest,
             comment: cast.comment,
-            inputs: cast.decision == .granted ? try open.inputs(from: cast.inputs) : [:]
+            inputs: decision.takesInputs ? try open.inputs(from: cast.inputs) : [:]
         )
         draft.voided = voided
         let vote = draft
@@ -180,9 +197,11 @@ package struct OperatorService: Sendable {
             switch note {
             case .ignored(.vote(_, let person, let refusal)):
                 throw ControlFailure(.conflict, "the vote of \(person) does not count: \(refusal.rawValue)")
+            case .voteCounted where !decision.isAboutApproval:
+                return .answered(step: step, text: decision.text(by: cast.name.text))
             case .voteCounted(_, let vote, let have, let needed):
                 return .approved(by: vote.person, step: step, approvals: have, needed: needed)
-            case .left(step, _, let reason) where cast.decision == .granted:
+            case .left(step, _, let reason) where decision != .denied:
                 throw ControlFailure(.conflict, "too late: \(reason ?? "the approval request is closed")")
             default: continue
             }

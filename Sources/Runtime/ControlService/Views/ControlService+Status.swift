@@ -16,7 +16,9 @@ import SystemIO
 extension ControlService {
     private static let problemLimit = 500
     private static let reasonLimit = 1_000
-    private static let waitingStates = [RunState.waitingForApproval, .paused, .inDoubt, .endedInDoubt].map(\.rawValue)
+    private static let waitingStates = [
+        RunState.waitingForApproval, .waitingForAnswer, .paused, .inDoubt, .endedInDoubt,
+    ].map(\.rawValue)
 
     /// Returns what the caller may read of one cluster, or of all.
     package func status(of name: String?, as principal: Principal) async throws(ControlFailure) -> StatusReport {

@@ -25,7 +25,7 @@ extension Plan {
             }
         }
         for (id, state) in self.states where state.step == gate {
-            guard case .approve = state.action else { continue }
+            guard state.action.gate != nil || state.asks != nil else { continue }
             if case .state(let next) = state.routes.succeeded {
                 waiting.append(StateID(region: id.region, index: next))
             }
@@ -44,6 +44,7 @@ extension Plan {
         if self.undoesAnywhere {
             enter(self.states.map(\.state.undo))
         }
+        enter(self.states.map(\.state.cleanup))
         var found: Set<StateID> = []
         while let id = waiting.popLast() {
             if found.insert(id).inserted {

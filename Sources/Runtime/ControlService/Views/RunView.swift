@@ -176,7 +176,7 @@ struct RunView: Sendable {
             open.void(configuration.ineligibleApprovers(of: open, in: self.machine.binding, withdrawn: withdrawn))
             let (gate, agreed) = (open.gate, open.agreed.texts)
             let steps = self.steps(after: gate, in: preview)
-            return GateDetail(
+            var detail = GateDetail(
                 step: gate.step.text,
                 title: gate.title,
                 message: gate.message,
@@ -191,6 +191,9 @@ struct RunView: Sendable {
                 worstMilliseconds: preview.worstMilliseconds,
                 obstacle: self.obstacle(for: principal, at: open, in: clusters)
             )
+            detail.kind = gate.kind.rawValue
+            detail.answers = gate.kind == .approval ? nil : gate.answers.map(\.rawValue)
+            return detail
         }
     }
 
@@ -215,24 +218,35 @@ struct RunView: Sendable {
         var seen: Set<String> = []
         return plan.changes(after: gate.step.stepName)
             .filter { id in !listed.contains { $0.region == id.region && $0.state.step == plan[id].step } }
-            .map { plan[$0.region].role == .undo ? "the undo of \(plan[$0].step)" : plan[$0].step.text }
+            .map { id in
+                let role = plan[id.region].role
+                return role == .undo || role == .cleanup
+                    ? "the \(role.rawValue) of \(plan[id].step)" : plan[id].step.text
+            }
             .filter { seen.insert($0).inserted }
     }
 
     private func obstacle(for principal: Principal, at open: ApprovalGate, in clusters: [String]) -> String? {
+        let isApproval = open.gate.kind == .approval
         do throws(ControlFailure) {
             try principal.requireListed()
-            try principal.require(.approve, on: self.machine.binding.plan.runbook, inEach: clusters)
+            if isApproval {
+                try principal.require(.approve, on: self.machine.binding.plan.runbook, inEach: clusters)
+            } else {
+                try principal.requirePermission(toAnswer: self.machine.binding, inEach: clusters)
+            }
         } catch {
             return error.text
         }
         let vote = Vote(
             person: principal.name,
             roles: principal.roles,
-            decision: .granted,
+            decision: open.gate.answers[0],
             digest: open.gate.digest,
             comment: ""
         )
-        return open.refusal(of: vote).map { "\(principal.name) cannot approve: \($0.rawValue)" }
+        return open.refusal(of: vote).map {
+            "\(principal.name) cannot \(isApproval ? "approve" : "answer"): \($0.rawValue)"
+        }
     }
 }

@@ -72,7 +72,7 @@ extension Daemon {
         let isRequest = row.message.kind == .approvalRequest
         let subject = run.map { run in
             isRequest
-                ? "Run \(run) of '\(row.message.runbook)' is waiting for approval (see 'selfheal show \(run)'), but the request"
+                ? "Run \(run) of '\(row.message.runbook)' is waiting for \(row.message.answers == nil ? "approval" : "an answer") (see 'selfheal show \(run)'), but the request"
                 : "A notification of run \(run) of '\(row.message.runbook)' (see 'selfheal show \(run)')"
         }
         self.reportChannel(

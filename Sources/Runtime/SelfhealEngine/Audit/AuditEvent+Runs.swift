@@ -49,7 +49,7 @@ extension AuditEvent {
         case .voted(let step, let vote, let at):
             let inputs = vote.inputs.sorted { $0.key < $1.key }.map { JSONMember($0.key, .string($0.value)) }
             return AuditEvent(
-                .approvalVote,
+                vote.decision.isAboutApproval ? .approvalVote : .questionAnswered,
                 at: at,
                 by: vote.person.text,
                 run: run,
@@ -107,7 +107,7 @@ extension AuditEvent {
         switch effect {
         case .openGate(let gate):
             AuditEvent(
-                .approvalRequested,
+                gate.kind == .approval ? .approvalRequested : .questionAsked,
                 at: at,
                 run: run,
                 ["step": gate.step.text, "message": gate.message, "needed": "\(gate.needed)", "digest": gate.digest]

@@ -119,7 +119,13 @@ package struct DryRun {
             let roles = gate.from.compactMap { if case .role(let role) = $0 { role } else { nil } }
             let named = gate.from.compactMap { if case .person(let name) = $0 { name } else { nil } }
             let who = roles.isEmpty && number <= named.count ? named[number - 1] : person
-            let vote = Vote(person: who, roles: roles, decision: .granted, digest: gate.digest, comment: "assumed")
+            let vote = Vote(
+                person: who,
+                roles: roles,
+                decision: gate.answers[0],
+                digest: gate.digest,
+                comment: "assumed"
+            )
             return .voted(gate.step, vote, at: moment)
         }
     }
@@ -181,7 +187,7 @@ package struct DryRun {
             if case .refused(let reason) = verdict {
                 walk.wasRefused = true
                 self.output("would refuse on \(place): \(command): \(reason)")
-                let report = CommandReport(.notSent(reason: reason))
+                let report = CommandReport.refused(because: reason)
                 return [.began(act.effect, at: clock.now), .ended(act.effect, report, at: clock.now)]
             }
             walk.acted.insert(act.step)
@@ -202,6 +208,18 @@ package struct DryRun {
             self.output("would notify \(notice.channels.joined(separator: ", ")): \(notice.message)")
             let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
             return [.notified(notice.id, deliveries: deliveries, at: clock.now)]
+        case .openGate(let gate) where gate.kind != .approval:
+            self.output("would wait for \(gate.awaited):\n\(gate.message)")
+            guard gate.kind == .manualStep else {
+                walk.end = "stopped at '\(gate.step)': an operator would choose \(gate.answerList)"
+                return nil
+            }
+            if let input = gate.inputs.first(where: { $0.defaultText == nil }) {
+                walk.end = "stopped at '\(gate.step)': the operator enters '\(input.name)', which has no default"
+                return nil
+            }
+            self.output("assuming that it is done\(gate.inputs.isEmpty ? "" : " with the default inputs"):")
+            return self.approvals(of: gate, at: clock.now)
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
             self.output("would request \(gate.needed.counted("approval")) from \(who):\n\(gate.message)")

@@ -64,7 +64,7 @@ final class AdmissionGuard: Sendable {
         await self.lease?.enforceAfterHandover()
         let report =
             if let reason = self.update({ $0.admit(&ticket, given: evidence, ledger: &$1) }) {
-                CommandReport(.notSent(reason: reason))
+                CommandReport.refused(because: reason)
             } else {
                 await body()
             }

@@ -158,10 +158,15 @@ package struct Preflight {
         case .run(let action): found += self.problems(with: action, step)
         case .approve(let action):
             found += self.problems(withChannels: action.channels) + self.problems(with: action)
+        case .confirm(let action):
+            found += self.problems(withChannels: action.channels) + self.problems(withPeople: action.from)
         case .notify(let action): found += self.problems(withChannels: action.channels)
         case .probe(let action): found += self.problems(with: action.probe, step)
         case .wait(let action): found += self.problems(with: action.probe, step)
         case .request, .choose, .parallel, .forEach, .call, .set, .pause, .finish: break
+        }
+        for ask in state.asks ?? [] {
+            found += self.problems(withChannels: ask.channels) + self.problems(withPeople: ask.from)
         }
         return found.map { problem in
             var mismatch = PreflightProblem(
@@ -298,10 +303,10 @@ package struct Preflight {
         }
     }
 
-    private func problems(with action: ApproveAction) -> [Problem] {
+    private func problems(withPeople from: [Approver]) -> [Problem] {
         let people = self.people
         var problems: [Problem] = []
-        for approver in action.from where !people.contains(where: { $0.fits(approver) }) {
+        for approver in from where !people.contains(where: { $0.fits(approver) }) {
             switch approver {
             case .role(let role):
                 let known = Set(people.flatMap(\.roles)).sorted().joined(separator: ", ")
@@ -313,7 +318,12 @@ package struct Preflight {
                 problems.append(Problem("'people:' has no '\(name)'", help, word: approver.text))
             }
         }
-        let able = people.filter { person in action.from.contains { person.fits($0) } }.map(\.name)
+        return problems
+    }
+
+    private func problems(with action: ApproveAction) -> [Problem] {
+        let problems = self.problems(withPeople: action.from)
+        let able = self.people.filter { person in action.from.contains { person.fits($0) } }.map(\.name)
         guard problems.isEmpty else {
             return problems
         }
@@ -344,7 +354,7 @@ extension PlanAction {
         case .probe(let action): action.targets?.nodes.text
         case .wait(let action): action.targets?.nodes.text
         case .run(let action): action.targets?.nodes.text
-        case .request, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
+        case .request, .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
         }
     }
 }

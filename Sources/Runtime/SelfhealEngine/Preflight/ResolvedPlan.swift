@@ -74,12 +74,16 @@ package struct ResolvedPlan: Sendable {
         }
     }
 
-    /// Sends the requests of gates without `channels` to `watch.channels`.
+    /// Sends the requests of gates and questions without `channels` to `watch.channels`.
     private static func applyDefaultChannels(_ channels: [String], to plan: inout Plan) {
         for (id, state) in plan.states {
-            if case .approve(var gate) = state.action, gate.channels.isEmpty {
+            if var gate = state.action.gate, gate.channels.isEmpty {
                 gate.channels = channels
-                plan.regions[id.region.index].states[id.index].action = .approve(gate)
+                plan.regions[id.region.index].states[id.index].action =
+                    if case .approve = state.action { .approve(gate) } else { .confirm(gate) }
+            }
+            for (index, ask) in (state.asks ?? []).enumerated() where ask.channels.isEmpty {
+                plan.regions[id.region.index].states[id.index].asks?[index].channels = channels
             }
         }
     }

@@ -13,7 +13,7 @@ extension RunSummary {
     package func status(isDriven: Bool) -> String {
         switch RunState(rawValue: self.state) {
         case .endedInDoubt: "\(self.outcome ?? "ended"), in doubt"
-        case .running, .waitingForLock, .waitingForApproval, .inDoubt, .paused:
+        case .running, .waitingForLock, .waitingForApproval, .waitingForAnswer, .inDoubt, .paused:
             self.outcome ?? (isDriven ? self.state : "\(self.state) (interrupted; use selfheal resume)")
         case .ended, .stopped, nil: self.outcome ?? self.state
         }
