@@ -79,6 +79,8 @@ final class RunInMemory: ReachableRun {
         self.clock = clock
     }
 
+    func awaitsResume() -> Bool { false }
+
     func machine() async throws -> RunMachine {
         self.state.withLock { $0 }
     }

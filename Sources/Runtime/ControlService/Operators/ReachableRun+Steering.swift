@@ -4,7 +4,6 @@
 import ControlAPI
 import RunCore
 import RunPlan
-import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
@@ -34,7 +33,7 @@ extension ReachableRun {
     ) async throws -> ControlResult {
         var machine = try await self.unendedMachine()
         // A restored run can be continued before it has reached the command at which it would pause.
-        let isRestored = try await self.store.awaitsResume(self.id) && !skipping
+        let isRestored = try await self.awaitsResume() && !skipping
         if isRestored, machine.pause == nil {
             try await self.require { .continued(Continuation(.resume, by: principal.name), at: $0) }
             return .continued(self.id, waitingFor: nil)

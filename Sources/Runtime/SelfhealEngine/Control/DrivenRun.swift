@@ -28,6 +28,10 @@ struct DrivenRun: ReachableRun {
         await self.handle.submit(event)
     }
 
+    func awaitsResume() async throws -> Bool {
+        try await self.store.awaitsResume(self.id)
+    }
+
     func prepareToBegin() async throws -> String? {
         if let obstacle = await self.monitor?.admit(self.id) {
             return obstacle

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunCore
-package import RunStorage
 package import RunVocabulary
 
 /// A run that can be inspected and sent events, whether an engine drives it or it is only in the store.
@@ -14,8 +13,8 @@ package protocol ReachableRun: Sendable {
     ///
     /// Returns whether the run accepted it.
     func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool
-    /// The store that has its journal.
-    var store: any Store { get }
+    /// Returns whether the run comes from a backup, and no operator has continued or cancelled it since.
+    func awaitsResume() async throws -> Bool
     /// Takes the run's locks before its start is approved, or returns the reason that it cannot start yet.
     func prepareToBegin() async throws -> String?
 }

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunCore
-import RunStorage
 package import RunVocabulary
 
 /// A stored run that its engine may resume at any moment.
@@ -15,8 +14,8 @@ struct WaitingRun: ReachableRun {
     let stored: StoredRun
     let engine: Engine
 
-    var store: any Store {
-        self.stored.store
+    func awaitsResume() async throws -> Bool {
+        try await self.stored.awaitsResume()
     }
 
     var id: RunID {

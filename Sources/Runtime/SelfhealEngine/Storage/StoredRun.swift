@@ -4,7 +4,7 @@
 package import RunCore
 import RunPlan
 import RunPorts
-package import RunStorage
+import RunStorage
 package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
@@ -12,7 +12,7 @@ import SystemIO
 /// A run that no engine is driving, whose machine is rebuilt from its journal.
 package struct StoredRun: ReachableRun {
     package let id: RunID
-    package let store: any Store
+    private let store: any Store
     private let audit: AuditTrail?
     private let notices: (@Sendable (RunBinding) -> RunNotices)?
     /// The engine's holds, if there is an engine.
@@ -36,6 +36,10 @@ package struct StoredRun: ReachableRun {
 
     package func machine() async throws -> RunMachine {
         try await self.replayed().machine
+    }
+
+    package func awaitsResume() async throws -> Bool {
+        try await self.store.awaitsResume(self.id)
     }
 
     private func replayed() async throws -> (machine: RunMachine, count: Int) {
