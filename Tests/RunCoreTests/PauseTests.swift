@@ -121,6 +121,21 @@ import Testing
         #expect(run.finish?.outcome == .cancelled && run.machine.leftovers.isEmpty)
     }
 
+    @Test func `a cleanup waits for the end of the pause, and a confirmed manual step does not expire`() throws {
+        let steps = """
+              - { id: swap, confirm: { message: Swap the disk., timeout: 5m } }
+              - id: stop
+                run: { targets: "[brokers[0]]", service: kafka, do: stop }
+                cleanup: { run: { service: kafka, do: start } }
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        try run.vote(Transcript.requester, .done)
+        try run.pause()
+        #expect(try run.execute().isEmpty)
+        #expect(try run.unpause(after: .minutes(20)) == ["act start kafka on b1"])
+    }
+
     @Test func `the events of operators survive the journal`() throws {
         let at = Instant(milliseconds: 5)
         for event: RunEvent in [

@@ -101,6 +101,42 @@ import Testing
         )
     }
 
+    @Test func `a drain that was cleaned up is sent again in the unfinished iteration, and later its cleanup`() throws {
+        let drain = Self.step("drain", "cleanup: \(Self.undrain)")
+        let steps = Self.loop(drain, Self.step("install"), Self.step("restart", effect: "restarts"), in: "brokers")
+        var retry = try Self.run(runbook(steps), failing: "restart on b2").retry()
+        #expect(try retry.drain() == ["drain on b2", "restart on b2", "undrain on b2"])
+        #expect(retry.finish?.outcome == .succeeded)
+    }
+
+    @Test func `a stop whose cleanup has started the node does not keep its iteration from being skipped`() throws {
+        let stop = Self.step("stop", effect: "stops", "cleanup: { run: { command: [start], effect: starts } }")
+        let failed = try Self.run(runbook(Self.loop(stop, Self.step("install"))), failing: "install on zk2")
+        var second = try failed.retry()
+        #expect(try second.drain(failing: "install on zk2") == ["stop on zk2", "install on zk2", "start on zk2"])
+        var third = try second.retry()
+        #expect(try third.drain().first == "stop on zk2")
+    }
+
+    @Test func `after a failed cleanup the retry asks about its step, and cleans up either way`() throws {
+        let steps = Self.loop(Self.step("drain", "cleanup: \(Self.undrain)"), Self.step("install"), in: Self.first)
+        var retry = try Self.run(runbook(steps), failing: "undrain on b1").retry()
+        #expect(retry.machine.pause?.offersSkip == true)
+        try retry.unpause(.skip)
+        #expect(try retry.drain() == ["undrain on b1"] && retry.finish?.outcome == .succeeded)
+    }
+
+    @Test func `a command that succeeded after an operator's retry is skipped`() throws {
+        let work = Self.step("work", on: "brokers", "if_failed: { ask: ['role:sre'] }")
+        var run = try Transcript(runbook(Self.list(work, Self.step("after", on: Self.first))))
+        try run.start()
+        try run.drain(failing: "work on b2")
+        try run.vote("lin", .retry)
+        try run.drain(failing: "after on b1")
+        var retry = try run.retry()
+        #expect(try retry.drain() == ["after on b1"])
+    }
+
     @Test func `a step that reverses an undone one is sent again with it`() throws {
         let steps = Self.list(
             Self.step("drain", on: Self.first, "undo: \(Self.undrain)"),
