@@ -139,6 +139,7 @@ struct RollingRetryTests {
         #expect(try await Self.drained(on: host) == ["web2"] && host.ledger.count == 3)
         #expect(try await project.run("resume", second).status == 0)
         try await daemon.writes("ended as succeeded")
+        try await waitUntil("the failure's problem to close") { try await project.run("status").status == 0 }
 
         #expect(host.ledger == ["restart web1", "restart web2", "restart web2", "restart web3"])
         #expect(try await Self.drained(on: host) == [])

@@ -176,6 +176,14 @@ struct SteeringTests {
             refused.status == 1 && refused.complaint.contains("+   - { id: d") && site.ledger == "a b",
             "\(refused)"
         )
+        let edited = site.text(of: "work.yaml")
+        _ = try Selfheal.write(edited.replacing("/do, a]", with: "/do, e]"), "work.yaml", in: site.project.directory)
+        let asking = try await site.project.run("retry", id, "--yes", "--accept-edit")
+        #expect(
+            asking.complaint.contains("has been edited, so the run asks") && asking.complaint.contains("without --yes"),
+            "\(asking)"
+        )
+        _ = try Selfheal.write(edited, "work.yaml", in: site.project.directory)
         #expect(try await site.project.run("retry", id, "--yes", "--accept-edit").status == 0)
         #expect(site.ledger == "a b b d")
     }

@@ -111,6 +111,16 @@ import Testing
         #expect(try run.unpause() == ["act mark a b on b2"])
     }
 
+    @Test func `a cancel ends the steps of a stepwise run, so that its rollback is not held up`() throws {
+        var binding = try Transcript(runbook(UndoTests.stopAndFail) + "\non_failure: undo").binding
+        binding.isStepwise = true
+        var run = Transcript(binding: binding)
+        try run.start()
+        try run.unpause()
+        try run.execute()
+        #expect(try run.send(.undoRequested(by: "lin", because: "", at: run.now)) == ["act start kafka on b1"])
+    }
+
     @Test func `a paused run can be cancelled, and then runs its finally`() throws {
         var run = try Transcript(runbook(Self.stop) + "finally:\n" + Self.start)
         try run.start()

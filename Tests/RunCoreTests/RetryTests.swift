@@ -54,6 +54,7 @@ import Testing
         var third = try second.retry()
         #expect(try third.drain() == ["undrain on zk2", "drain on zk3", "restart on zk3", "undrain on zk3"])
         #expect(third.finish?.outcome == .succeeded)
+        #expect(third.notes.contains(.reused("each[0]", nil, reason: "each[zk1] was done in run r1")))
     }
 
     @Test func `an iteration is recognized by its element when the order has changed`() throws {
@@ -126,6 +127,24 @@ import Testing
         #expect(try retry.drain() == ["undrain on b1"] && retry.finish?.outcome == .succeeded)
     }
 
+    @Test func `a retry that does not reach a cleanup that was left undone has not succeeded`() throws {
+        let drain = Self.step(
+            "drain",
+            "cleanup: { run: { command: [undrain], effect: changes }, require: node.serving }"
+        )
+        var run = try Transcript(runbook(Self.loop(drain, in: "brokers.filter(b, b.serving)")))
+        try run.start()
+        try run.observed(serving("b1", "b2"))
+        try run.drain()
+        try run.observed(serving(down: ["b1"]))
+        var retry = try run.retry()
+        try retry.observed(serving("b2", down: ["b1"]))
+        try retry.drain()
+        try retry.observed(serving("b2"))
+        #expect(try retry.drain() == ["undrain on b2"] && retry.finish?.outcome == .escalated)
+        #expect(retry.machine.leftovers.text == "not cleaned up: each[b1]/drain")
+    }
+
     @Test func `a command that succeeded after an operator's retry is skipped`() throws {
         let work = Self.step("work", on: "brokers", "if_failed: { ask: ['role:sre'] }")
         var run = try Transcript(runbook(Self.list(work, Self.step("after", on: Self.first))))
@@ -195,7 +214,8 @@ import Testing
         var unattended = try Self.wipeFailed().retry(isUnattended: true)
         try unattended.observed(["b1": facts])
         #expect(unattended.acts.isEmpty && unattended.finish?.outcome == .failed)
-        #expect(unattended.machine.leftovers.text == "b1 may still be down (by 'stop' of the earlier run)")
+        let left = facts.isEmpty ? "b1 may still be down (by 'stop' of the earlier run)" : ""
+        #expect(unattended.machine.leftovers.text == left)
         #expect(try unattended.retryPlan().work.commands.map(\.state) == [.mustHold, .done])
     }
 

@@ -204,6 +204,7 @@ package struct RunMachine: Hashable, Sendable {
             return
         }
         self.context.isRollingBack = undoing && runbook.isInMain
+        self.context.wasCancelled = true
         var reason =
             "cancelled \(self.context.isRollingBack ? "with an undo " : "")by \(person)"
             + (because.isEmpty ? "" : ": \(because)")

@@ -20,6 +20,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             case uncertain = "uncertain"
         }
 
+        /// The run that sent it, which may precede the one that is retried.
+        package var run: RunID
         package var place: String
         package var target: NodeName?
         package var summary: String
@@ -31,6 +33,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         package var output: Output?
 
         package init(
+            run: RunID,
             place: String,
             target: NodeName?,
             summary: String,
@@ -41,6 +44,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         ) {
             self.place = place
             self.target = target
+            self.run = run
             self.summary = summary
             self.digest = digest
             self.effect = effect
@@ -51,6 +55,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         private enum CodingKeys: String, CodingKey {
             case place = "place"
             case target = "target"
+            case run = "run"
             case summary = "summary"
             case digest = "digest"
             case effect = "effect"
@@ -109,6 +114,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
     /// The places of the iterations and calls that are skipped whole.
     package var finished: [String] = []
     package var baselines: [Baseline] = []
+    /// The places of the steps whose cleanup has not succeeded.
+    package var cleanups: [String] = []
     /// Whether a step is refused where the run would otherwise pause and ask.
     package var isUnattended = false
 
@@ -121,6 +128,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         case commands = "commands"
         case finished = "finished"
         case baselines = "baselines"
+        case cleanups = "cleanups"
         case isUnattended = "isUnattended"
     }
 }

@@ -61,6 +61,8 @@ package struct RetryPreview: Hashable, Sendable, Codable {
     package var skipped: [String] = []
     /// The commands that are skipped only if a check passes; otherwise the run asks.
     package var checked: [String] = []
+    /// Whether the retry will ask about one of `checked` whatever it observes, so that `unattended` is refused.
+    package var hasCertainQuestion = false
     /// The commands that are sent again, and the steps that were not reached.
     package var sent: [String] = []
     /// The commands of `on_failure` and `finally` that changed something; if there are any, `from` or `start_over` is required.
@@ -104,6 +106,7 @@ package struct RetryPreview: Hashable, Sendable, Codable {
         case ending = "ending"
         case skipped = "skipped"
         case checked = "checked"
+        case hasCertainQuestion = "will_ask"
         case sent = "sent"
         case laterChanges = "later_changes"
         case steps = "steps"

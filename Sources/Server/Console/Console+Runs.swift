@@ -84,7 +84,9 @@ extension Console {
 
     /// Returns the state of each entered step, in which a step that waits for a person does not count as running.
     private static func stepStates(of run: RunDetail) -> [String: String] {
-        var states = run.steps.mapValues { $0 == "running" && run.summary.outcome != nil ? "interrupted" : $0 }
+        let isIdle = run.pause != nil && !run.commands.contains { $0.state == "running" }
+        let current = run.summary.outcome != nil ? "interrupted" : isIdle ? "paused" : "running"
+        var states = run.steps.mapValues { $0 == "running" ? current : $0 }
         for (key, state) in run.gates.map({
             ($0.step, $0.answers == nil ? "waiting_for_approval" : "waiting_for_answer")
         })

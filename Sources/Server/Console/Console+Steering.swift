@@ -22,7 +22,8 @@ extension Console {
         let hasEndedEarly = run.summary.outcome.map { $0 != "succeeded" && $0 != "not_needed" } ?? false
         return [
             "pause": pause,
-            "mayPause": run.summary.outcome == nil && may(.pause) && run.pause?.causes.contains("request") != true,
+            "mayPause": run.summary.outcome == nil && may(.pause)
+                && run.pause?.causes.allSatisfy { $0 == "freeze" } ?? true,
             "mayRetry": hasEndedEarly && run.retriedBy == nil && run.isAdHoc == nil && may(.start),
             "canUndo": run.canUndo ?? false,
             "leftBehind": run.leftBehind ?? [], "retryOf": run.retryOf, "retriedBy": run.retriedBy,

@@ -59,7 +59,9 @@ struct GraphLayout {
             "name": node.name.count > room ? String(node.name.prefix(room - 1)) + "…" : node.name, "label": label,
             "title": node.title.map { "\(node.name): \($0)" } ?? node.name, "isMutating": node.isMutating,
             "state": state.map(Fields.state),
-            "isCurrent": ["running", "waiting_for_approval", "waiting_for_answer", "in_doubt"].contains(state),
+            "isCurrent": ["running", "paused", "waiting_for_approval", "waiting_for_answer", "in_doubt"].contains(
+                state
+            ),
         ]
     }
 

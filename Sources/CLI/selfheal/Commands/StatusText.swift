@@ -48,7 +48,7 @@ struct StatusText {
     ]
 
     private static let nextCommands = [
-        "waiting_for_approval": "approve", "waiting_for_answer": "show", "paused": "resume", "in_doubt": "show",
+        "waiting_for_approval": "approve", "waiting_for_answer": "show", "paused": "show", "in_doubt": "show",
         "ended_in_doubt": "show",
         "stopped": "show",
     ]

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunCore
 import RunPlan
 import RunVocabulary
 
@@ -83,6 +84,12 @@ extension ProblemMachine {
         for key in keys {
             self.review(key, after: run, outcome ?? .failed, remarks)
         }
+        // A retry has either done the work that the earlier run left, or left it in a problem of its own.
+        if let earlier = remarks.retried.map({ Self.key(ofRun: $0, of: first.key.runbook) }), self.open[earlier] != nil,
+            outcome?.isEarly == false || self.open[Self.key(ofRun: run, of: first.key.runbook)]?.obstacle != nil
+        {
+            self.close(earlier, "Run \(run) has retried it.")
+        }
     }
 
     /// Plans the check of whether an ended run has fixed a problem.
@@ -117,7 +124,13 @@ extension ProblemMachine {
             // A reading command such as `grep` often fails, and its requester has seen the result.
             let isQuery = key.runbook == Plan.adHocRunbook && !remarks.hasActed
             if !hasOwnProblem, !isQuery, remarks.needsOperator(outcome) {
-                self.leave(.unfixed, remarks.lastPage ?? "it ended as \(outcome.rawValue)", after: run, of: problem)
+                let left = remarks.leftBehind.map { "; left behind: \($0)" } ?? ""
+                self.leave(
+                    .unfixed,
+                    (remarks.lastPage ?? "it ended as \(outcome.rawValue)") + left,
+                    after: run,
+                    of: problem
+                )
             } else if !hasOwnProblem {
                 self.close(key, "Run \(run) ended as \(outcome.rawValue).")
             }

@@ -3,7 +3,7 @@
 
 package import RunCore
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// The parts of a run that decide whether its end leaves work for an operator, gathered from its effects.
 package struct RunRemarks: Hashable, Sendable {
@@ -15,6 +15,10 @@ package struct RunRemarks: Hashable, Sendable {
     package var stoppedCleanup: String?
     /// The reason that the engine could not drive the run to its end.
     package var interruption: String?
+    /// The nodes that the run has left stopped, and the steps that it has not reversed.
+    var leftBehind: String?
+    /// The run that this one retries.
+    package var retried: RunID?
     /// Whether only the cleanup remains.
     private var isFinishing = false
 
@@ -24,6 +28,7 @@ package struct RunRemarks: Hashable, Sendable {
         switch effect {
         case .act(let action): self.hasActed = self.hasActed || action.effectClass.isMutating
         case .notify(let notice) where notice.severity != .info: self.lastPage = notice.message
+        case .note(.leftBehind(let leftovers)): self.leftBehind = leftovers.text
         case .note(.cleanupStopped(_, let reason, _)): self.stoppedCleanup = reason
         case .note(.entered(let step, "finish", _)): self.isFinishing = self.isFinishing || !step.text.contains("/")
         case .note(.entered(_, let verb, _)) where !self.isFinishing && !["notify", "choose", "set"].contains(verb):

@@ -21,7 +21,7 @@ extension TargetCommandMachine {
 
     /// Pauses a stepwise run unless the operator has released this very command, and returns whether it did.
     mutating func asksBeforeSending(_ act: Action, _ step: StepMachine, _ context: inout RunContext) -> Bool {
-        guard context.binding.isStepwise == true, self.released != act.digest else {
+        guard context.binding.isStepwise == true, !context.wasCancelled, self.released != act.digest else {
             return false
         }
         self.ask(Pause(.step, reason: "the next command is \(act.description)"), about: act, step, &context)

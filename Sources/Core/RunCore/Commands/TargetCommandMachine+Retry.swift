@@ -11,7 +11,7 @@ extension TargetCommandMachine {
 
     /// Skips the command, checks whether it may be skipped, or asks; returns `false` if it is simply sent.
     mutating func reuseEarlierWork(_ step: StepMachine, _ context: inout RunContext) -> Bool {
-        guard let work = context.work?.value, let run = context.binding.retry?.run,
+        guard let work = context.work?.value, context.binding.retry != nil,
             case .action(let act) = self.nextAction(step, context), !step.planned.isReversal(in: context.plan),
             !step.key.isFailureHandling
         else {
@@ -20,7 +20,7 @@ extension TargetCommandMachine {
         guard let earlier = work.earlierCommand(of: step.key, on: self.target) else {
             let other = work.earlierCommandOfOtherElement(like: act)
             if let other {
-                self.ask("run \(run) sent the same command at '\(other.place)'", about: act, step, &context)
+                self.ask("run \(other.run) sent the same command at '\(other.place)'", about: act, step, &context)
             }
             return other != nil
         }
@@ -31,9 +31,14 @@ extension TargetCommandMachine {
             guard act.effectClass.isMutating else {
                 return false
             }
-            self.ask("run \(run) sent a different command (\(earlier.summary))", about: act, step, &context)
+            self.ask("run \(earlier.run) sent a different command (\(earlier.summary))", about: act, step, &context)
         } else if let resent = work.resentStep(before: earlier) {
-            self.ask("run \(run) sent it, but '\(resent)' has been sent again since", about: act, step, &context)
+            self.ask(
+                "run \(earlier.run) sent it, but '\(resent)' has been sent again since",
+                about: act,
+                step,
+                &context
+            )
         } else {
             self.reuse(earlier, as: act, step, &context)
         }
@@ -75,6 +80,9 @@ extension TargetCommandMachine {
         guard case .action(let act) = self.nextAction(step, context) else {
             return self.check(step, &context)
         }
+        if answered == .bool(true) {
+            context.work?.value.seenRunning.insert(self.target)
+        }
         let finding = answered == .bool(true) ? "the node answers its health check" : "the node's state is unknown"
         self.askAfterFailedCheck(of: act, finding, step, &context)
     }
@@ -85,8 +93,8 @@ extension TargetCommandMachine {
         _ step: StepMachine,
         _ context: inout RunContext
     ) {
-        let reason =
-            "run \(context.binding.retry?.run.text ?? "") sent it, but its effect is not observed now: \(finding)"
+        let run = context.work?.value.earlierCommand(of: step.key, on: self.target)?.run.text ?? ""
+        let reason = "run \(run) sent it, but its effect is not observed now: \(finding)"
         self.ask(reason, about: act, offeringSkip: false, step, &context)
     }
 
@@ -133,7 +141,8 @@ extension TargetCommandMachine {
             default: self.wasDone ? .unverified : .failed
             }
         let isReversal = step.planned.isReversal(in: context.plan)
-        context.work?.value.record(act, result, report: self.report?.value, isReversal: isReversal)
+        let run = context.binding.run
+        context.work?.value.record(act, of: run, result, report: self.report?.value, isReversal: isReversal)
     }
 }
 

@@ -29,6 +29,8 @@ struct RunContext: Hashable, Sendable {
     var undoable: [UndoEntry] = []
     /// Whether an operator has cancelled the run with an undo.
     var isRollingBack = false
+    /// Whether an operator has cancelled the run, which then no longer pauses before each command.
+    var wasCancelled = false
     /// The steps whose cleanup did not succeed.
     var undoneCleanup: [StepKey] = []
     var stopped = StoppedNodes()

@@ -43,12 +43,16 @@ extension RunOutcome {
 }
 
 extension RunContext {
+    private var inheritedCleanups: [StepKey] {
+        self.work?.value.inheritedCleanups.map { StepKey($0) } ?? []
+    }
+
     func leftovers(after outcome: RunOutcome?) -> Leftovers {
         let notUndone = (self.work?.value.skippedUndos ?? []) + self.undoable.map(\.key)
         return Leftovers(
             stopped: self.stopped.all + (outcome?.isEarly == true ? self.inheritedStops : []),
             notUndone: outcome?.isEarly ?? true ? notUndone : [],
-            cleanup: self.undoneCleanup
+            cleanup: self.inheritedCleanups + self.undoneCleanup
         )
     }
 
@@ -65,6 +69,12 @@ extension RunContext {
                 self.reason = Leftovers(stopped: failed, notUndone: [], cleanup: []).text
                 self.note(.cleanupStopped(first.step, reason: self.reason, channels: self.plan.failureChannels))
             }
+        }
+        if !outcome.isEarly, let first = self.inheritedCleanups.first {
+            // A fresh condition or list has led the retry past the step.
+            outcome = .escalated
+            self.reason = "the retry did not reach the cleanup of '\(first)', which the earlier run left undone"
+            self.note(.cleanupStopped(first, reason: self.reason, channels: self.plan.failureChannels))
         }
         let leftovers = self.leftovers(after: outcome)
         if !leftovers.isEmpty {

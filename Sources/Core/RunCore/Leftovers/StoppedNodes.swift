@@ -121,7 +121,9 @@ extension RunContext {
         guard let work = self.work?.value else {
             return []
         }
-        let handled = Set(work.entries.filter(\.command.effect.isMutating).map(\.command.target))
+        let handled = Set(work.entries.filter(\.command.effect.isMutating).map(\.command.target)).union(
+            work.seenRunning
+        )
         return (work.earlier?.commands ?? []).filter { $0.state == .mustHold && !handled.contains($0.target) }
             .compactMap { command in
                 command.target.map {

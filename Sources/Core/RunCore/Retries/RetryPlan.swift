@@ -40,9 +40,7 @@ package struct RetryPlan: Sendable {
             _ = try machine.handle(event)
         }
         let log = machine.knowledge.work?.value ?? WorkLog(after: nil)
-        let entered = log.entered.filter { place, _ in
-            !StepKey(place).isFailureHandling && !place.hasPrefix("undo/") && !place.hasPrefix("cleanup/")
-        }
+        let entered = log.entered.filter { !StepKey($0.key).isFailureHandling }
         let times = Dictionary(entered.map { (StepKey($0.key).stepName, $0.value) }) { max($0, $1) }
         self.machine = machine
         self.log = log
@@ -80,7 +78,8 @@ package struct RetryPlan: Sendable {
         let undone = Set(reversals.filter { $0.key.text.hasPrefix("undo/") }.flatMap(\.command.place.enclosingPlaces))
             .intersection(finished)
         finished.subtract(undone)
-        finished.subtract(self.machine.knowledge.undoneCleanup.flatMap { self.log.place(of: $0).enclosingPlaces })
+        self.work.cleanups = self.log.inheritedCleanups + self.machine.knowledge.undoneCleanup.map(self.log.place)
+        finished.subtract(self.work.cleanups.flatMap(\.enclosingPlaces))
         self.kept = self.latest(of: own.filter { $0.role == .step })
 
         self.resend("its iteration or call was undone") { entry in

@@ -60,6 +60,10 @@ struct WorkLog: Hashable, Sendable {
     private(set) var iterations: [String: [String]] = [:]
     /// The skipped iterations and calls that contain a step with an undo, which this run cannot execute.
     private(set) var skippedUndos: [StepKey] = []
+    /// The places of the steps whose cleanup the earlier run left undone, and which this run has not attempted.
+    private(set) var inheritedCleanups: [String]
+    /// The nodes that the earlier run stopped, and that this one has seen running.
+    var seenRunning: Set<NodeName?> = []
     private var time = 0
     private var earlierCommands: [Lane: Int] = [:]
     private let earlierFinished: Set<String>
@@ -69,6 +73,7 @@ struct WorkLog: Hashable, Sendable {
 
     init(after earlier: EarlierWork?) {
         self.earlier = earlier
+        self.inheritedCleanups = earlier?.cleanups ?? []
         self.earlierFinished = Set(earlier?.finished ?? [])
         for (index, command) in (earlier?.commands ?? []).enumerated() {
             self.earlierCommands[Lane(place: command.place, target: command.target)] = index
@@ -168,7 +173,7 @@ struct WorkLog: Hashable, Sendable {
 
     // MARK: Recording
 
-    mutating func record(_ act: Action, _ result: Result, report: CommandReport?, isReversal: Bool) {
+    mutating func record(_ act: Action, of run: RunID, _ result: Result, report: CommandReport?, isReversal: Bool) {
         if act.effectClass.takesDown {
             self.takenDown.insert(act.target)
         }
@@ -182,8 +187,9 @@ struct WorkLog: Hashable, Sendable {
                 headers: report.headers
             )
         }
-        let owner = isReversal ? StepKey(String(act.step.text.drop { $0 != "/" }.dropFirst())) : act.step
+        let owner = isReversal ? act.step.reversedStep : act.step
         let command = EarlierWork.Command(
+            run: run,
             place: self.place(of: owner),
             target: act.target,
             summary: act.summary,
@@ -215,7 +221,11 @@ struct WorkLog: Hashable, Sendable {
         }
     }
 
-    fileprivate mutating func enter(_ key: StepKey) {
+    fileprivate mutating func enter(_ key: StepKey, as role: RegionRole) {
+        guard role != .undo, role != .cleanup else {
+            let place = self.place(of: key.reversedStep)
+            return self.inheritedCleanups.removeAll { role == .cleanup && $0 == place }
+        }
         self.time += 1
         let place = self.place(of: key)
         self.entered[place] = self.entered[place] ?? self.time
@@ -243,8 +253,11 @@ struct WorkLog: Hashable, Sendable {
 }
 
 extension RunContext {
-    mutating func recordEntry(of key: StepKey) {
-        self.work?.value.enter(key)
+    mutating func recordEntry(of step: StepMachine) {
+        if self.work != nil {
+            let role = self.plan[step.state.region].role
+            self.work?.value.enter(step.key, as: role)
+        }
     }
 
     /// Returns a probe's reports, with the earlier run's values where a later check compares with them.
@@ -260,7 +273,7 @@ extension RunContext {
         var command = earlier
         (command.place, command.digest, command.state) = (self.work?.value.place(of: act.step) ?? "", act.digest, .done)
         self.work?.value.add(command, key: act.step, .step, .succeeded)
-        self.noteReuse(act.step, on: act.target, earlier.summary)
+        self.note(.reused(act.step, act.target, reason: "\(earlier.summary) was done in run \(earlier.run)"))
     }
 
     /// Skips an iteration or a call with this body if the earlier run finished it, and returns whether it did.
@@ -273,23 +286,26 @@ extension RunContext {
         guard self.work?.value.skip(block, hasUndo: hasUndo) == true else {
             return false
         }
-        self.noteReuse(block, on: nil, self.work?.value.place(of: block) ?? "")
+        let place = self.work?.value.place(of: block) ?? ""
+        let run = self.work?.value.entries.last?.command.run.text ?? ""
+        self.note(.reused(block, nil, reason: "\(place) was done in run \(run)"))
         return true
-    }
-
-    private mutating func noteReuse(_ key: StepKey, on target: NodeName?, _ subject: String) {
-        self.note(.reused(key, target, reason: "\(subject) was done in run \(self.binding.retry?.run.text ?? "")"))
     }
 }
 
 extension PlannedStep {
     /// Whether it is the undo or the cleanup of another step.
     func isReversal(in plan: Plan) -> Bool {
-        ["undo", "cleanup"].contains(plan[self.id.region].role.rawValue)
+        [.undo, .cleanup].contains(plan[self.id.region].role)
     }
 }
 
 extension StepKey {
+    /// The key of the step that an undo or a cleanup with this key reverses.
+    fileprivate var reversedStep: StepKey {
+        StepKey(String(self.text.drop { $0 != "/" }.dropFirst()))
+    }
+
     /// Whether the step is in an `on_failure` or `finally` list.
     var isFailureHandling: Bool {
         self.text.split(separator: "/").dropLast().contains { $0 == "on_failure" || $0 == "finally" }

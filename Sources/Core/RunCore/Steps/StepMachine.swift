@@ -83,7 +83,7 @@ struct StepMachine: Hashable, Sendable {
             self.phase = .paused
             return nil
         }
-        context.recordEntry(of: self.key)
+        context.recordEntry(of: self)
         guard let guardExpression = self.planned.state.when else {
             return self.prepare(&context)
         }

@@ -48,7 +48,8 @@ package struct HoldEntry: Hashable, Sendable, Codable {
     /// The summary, with the effect of a lapsed hold.
     package var text: String {
         self.summary
-            + (self.state == "lapsed" ? "; an automatic start needs approval until 'selfheal maintenance end'" : "")
+            + (self.state == "lapsed"
+                ? "; an automatic start needs approval until 'selfheal maintenance end NODE'" : "")
     }
 
     private enum CodingKeys: String, CodingKey {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+import Monitoring
 import RunPlan
 import RunStorage
 import RunVocabulary
@@ -33,9 +34,23 @@ extension ControlService: ControlAPI {
             if case .settled = result {
                 await self.engine.reportIfSettled(run)
             }
-            return result
+            return await self.mentioningFreeze(in: result, of: run)
         } catch {
             throw ControlFailure(describing: error)
+        }
+    }
+
+    /// Adds to the promise of further commands that a freeze holds them back.
+    private func mentioningFreeze(in result: ControlResult, of run: RunID) async -> ControlResult {
+        switch result {
+        case .continued(_, nil), .undoing:
+            guard let homes = try? await self.store.clusters(ofRun: run.text).homes,
+                let freeze = try? await self.engine.freeze(of: homes)
+            else {
+                return result
+            }
+            return .explanation("\(result.text)\nwarning: \(freeze.notice(after: freeze.text))")
+        default: return result
         }
     }
 

@@ -117,7 +117,12 @@ struct MaintenanceService {
         let released = Set(ended.flatMap(\.nodes)).sorted().abbreviatedList
         let change = subject.runbook.map { "'\($0)' is no longer silenced" } ?? "released \(released)"
         let others = try await self.holds.current().filter { !$0.nodes.isDisjoint(with: nodes) }
-        let notes: [String] = others.map { "\nnote: \($0.text(at: now))" }
+        var notes: [String] = others.map { "\nnote: \($0.text(at: now))" }
+        if ended.contains(where: { $0.runbook == nil && !$0.isActive(at: now) }) {
+            notes.append(
+                "\nnote: a run that already waits for approval still needs it; 'selfheal status' lists such runs"
+            )
+        }
         return "maintenance ended: \(change)\(notes.joined())"
     }
 
@@ -141,9 +146,11 @@ struct MaintenanceService {
         var nodes = Set(names.map { NodeName($0) })
         if let unknown = nodes.subtracting(known.map(\.name)).subtracting(held).min() {
             let place = cluster.map { " in cluster \($0)" } ?? ""
+            let hint =
+                self.watched?.contains(unknown.text) == true ? "; for the runbook of that name, use --runbook" : ""
             throw ControlFailure(
                 .notFound,
-                "there is no node '\(unknown.text.prefix(Self.nameLimit).printable)'\(place)"
+                "there is no node '\(unknown.text.prefix(Self.nameLimit).printable)'\(place)\(hint)"
             )
         }
         if !labels.isEmpty {

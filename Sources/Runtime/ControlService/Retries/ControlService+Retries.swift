@@ -65,6 +65,12 @@ extension ControlService {
                 "run \(preview.run) changed something after its failure; choose the step at which to continue, or start over"
             )
         }
+        guard !preview.hasCertainQuestion || retry.options.unattended != true else {
+            throw ControlFailure(
+                .conflict,
+                "the retry of run \(preview.run) must ask whether to send a command again; retry without --yes, or choose a step with --from"
+            )
+        }
         return prepared.work
     }
 
@@ -110,6 +116,7 @@ extension ControlService {
             ? nil : ContentDigest(of: (preview.difference.joined() + current.source).utf8).short
         preview.storedFrom = runbook == nil && loaded == nil && !binding.plan.isAdHoc ? binding.plan.source : nil
         var work = isStartingOver ? EarlierWork(run: run) : plan.work
+        work.cleanups = plan.work.cleanups
         work.isUnattended = options.unattended ?? false
         return PreparedRetry(preview: preview, order: binding.order(running: current, options), work: work)
     }

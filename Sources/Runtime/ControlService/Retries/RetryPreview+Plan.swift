@@ -28,17 +28,20 @@ extension RetryPreview {
             $0.effect.isMutating && !$0.place.enclosingPlaces.contains(where: finished.contains)
         }
         let whole = work.finished.filter { !$0.enclosingPlaces.contains(where: finished.contains) }
-        self.skipped = Self.limited(
-            whole.map { "\($0): all its steps" } + single.filter { $0.state == .done }.map(\.text)
-        )
-        self.checked = Self.limited(
-            single.compactMap { command in command.state.check.map { "\(command.text) (\($0))" } }
-        )
+        let edited = Self.editedCommands(from: machine.binding.plan, to: current)
+        let isEdited = { (command: EarlierWork.Command) in edited.contains(StepKey(command.place).stepName) }
+        let checks = single.map { ($0, isEdited($0) ? "the command has been edited, so the run asks" : $0.state.check) }
+        self.skipped = Self.limited(whole.map { "\($0): all its steps" } + checks.filter { $0.1 == nil }.map(\.0.text))
+        self.checked = Self.limited(checks.compactMap { command, check in check.map { "\(command.text) (\($0))" } })
+        self.hasCertainQuestion = single.contains { isEdited($0) || $0.state == .uncertain }
         // A step that is listed with some of its targets or iterations is not listed again as a whole.
         let begun = Set((single + retry.repeats.map(\.command)).map { StepKey($0.place).stepName })
         let complete = Set(work.commands.map { StepKey($0.place).stepName }).subtracting(retry.openSteps(of: current))
         self.sent = Self.limited(
-            retry.repeats.map { "\($0.command.text) (again, because \($0.reason))" }
+            retry.repeats.map {
+                "\(isEdited($0.command) ? $0.command.lane + ": the edited command" : $0.command.text) (again, because \($0.reason))"
+            }
+                + work.cleanups.map { "\($0): its cleanup" }
                 + retry.targetsLeft.map { "\($0.place) on \($0.target)" }
                 + current.changingSteps.filter {
                     !begun.contains($0) && !complete.contains($0) && !retry.targetsLeft.map(\.step).contains($0)
@@ -46,6 +49,14 @@ extension RetryPreview {
                 + retry.iterationsLeft.map { "\($0): all its steps" }
         )
         self.laterChanges = Self.limited(retry.laterChanges.map(\.text))
+    }
+
+    private static func editedCommands(from old: Plan, to new: Plan) -> Set<StepName> {
+        func commands(of plan: Plan) -> [StepName: [[String]]] {
+            Dictionary(grouping: plan.states.map(\.state), by: \.step).mapValues { $0.map { StepContent($0).command } }
+        }
+        let (before, after) = (commands(of: old), commands(of: new))
+        return Set(before.keys.filter { after[$0] != nil && after[$0] != before[$0] })
     }
 
     fileprivate static func limited(_ lines: [String]) -> [String] {
@@ -63,8 +74,12 @@ extension RetryPlan {
 }
 
 extension EarlierWork.Command {
+    fileprivate var lane: String {
+        self.place + (self.target.map { " on \($0)" } ?? "")
+    }
+
     fileprivate var text: String {
-        "\(self.place)\(self.target.map { " on \($0)" } ?? ""): \(self.summary)"
+        "\(self.lane): \(self.summary)"
     }
 }
 
@@ -120,7 +135,7 @@ extension RunbookVersion {
 private struct StepContent: Hashable {
     let step: StepName
     let verb: String
-    let conditions: [String?]
+    var conditions: [String?]
     var command: [String] = []
 
     init(_ state: PlanState) {
@@ -128,7 +143,7 @@ private struct StepContent: Hashable {
         self.conditions = [state.when?.text, state.action.acting?.verify?.expect.text, state.require?.text ?? "true"]
         switch state.action {
         case .run(let action):
-            self.command = [action.targets?.nodes.text ?? ""]
+            self.conditions.append(action.targets?.nodes.text)
             switch action.command {
             case .service(let name, let verb): self.command += [name, verb.rawValue]
             case .command(let words): self.command += words.map(\.text)

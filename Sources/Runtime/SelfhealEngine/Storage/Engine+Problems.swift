@@ -72,6 +72,7 @@ extension Engine {
         do {
             var machine = RunMachine(binding: try await self.store.binding(of: run.run))
             run.incident = machine.binding.incident
+            run.remarks.retried = machine.binding.retry?.run
             for event in try await self.store.events(of: run.run) {
                 for effect in try machine.handle(event) {
                     run.remarks.add(effect)
