@@ -25,7 +25,7 @@ steps:
           require: server.serving
       - id: restart
         run: { targets: "[server]", service: web, do: restart }
-        timeout: 2m
+        timeout: 5m
         verify: { http: { port: main, path: / }, expect: result.status == 200, every: 1s }
 on_failure:
   - id: page

@@ -27,7 +27,7 @@ struct SteeringTests {
         }
 
         func command(_ name: String) -> String {
-            "run: { local: true, command: [sh, \(self.project.directory)/do, \(name)], effect: changes }"
+            "run: { local: true, command: [sh, \(self.project.directory)/do, \(name)], effect: changes }, timeout: 10m"
         }
 
         func write(_ steps: [String], more: String = "") throws {

@@ -58,6 +58,14 @@ import Testing
         return outcome.output.trimmingCharacters(in: .newlines)
     }
 
+    /// Starts a run, which must pause under a freeze with this reason.
+    private func expectPause(because reason: String) async throws {
+        let run = try Running(self.project.arguments(["run", "work.yaml"]))
+        try await run.says("paused: frozen by")
+        run.signal(SIGKILL)
+        #expect(try await run.end().complaint.contains(reason))
+    }
+
     @Test func `a backup is restored into an empty database, and into no other`() async throws {
         let (old, new) = (try await Self.database(), try await Self.database())
         try self.configure(old, folder: "a")
@@ -83,8 +91,7 @@ import Testing
         #expect(!records.isEmpty && records.allSatisfy { export.contains($0) } && export.contains("store.history_lost"))
         let file = try Selfheal.write(export + "\n", "audit.jsonl", in: self.project.directory)
         #expect(try await Selfheal.run("audit", "verify", file, "--key", auditKey).status == 0)
-        let frozen = try await self.project.run("run", "work.yaml")
-        #expect(frozen.status != 0 && frozen.complaint.contains("restored from a backup"), "\(frozen)")
+        try await self.expectPause(because: "restored from a backup")
         #expect(self.ledger == "one\n")
     }
 
@@ -137,8 +144,7 @@ import Testing
         try await SharedServer.updateLease(at: url, set: "timeline = timeline + 1, is_synchronous = false")
         try await self.output("store", "migrate", "--to", "sqlite")
         _ = try Selfheal.write("cluster: { nodes: [] }\nstore: { folder: a }\n", "selfheal.yaml", in: self.path(""))
-        let frozen = try await self.project.run("run", "work.yaml")
-        #expect(frozen.status != 0 && frozen.complaint.contains("may have lost commits"), "\(frozen)")
+        try await self.expectPause(because: "may have lost commits")
         #expect(self.ledger == "one\n")
     }
 }
