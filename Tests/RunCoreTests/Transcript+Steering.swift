@@ -33,7 +33,7 @@ extension Transcript {
         return retry
     }
 
-    /// Completes commands until none is requested; those in `failing` fail. Returns them in order.
+    /// Completes commands until none is requested, and returns them in order; those in `failing` fail.
     @discardableResult
     mutating func drain(failing: String..., printing output: [String: String] = [:]) throws -> [String] {
         var sent: [String] = []

@@ -136,6 +136,39 @@ import Testing
         #expect(self.ledger == "one\ntwo\n")
     }
 
+    @Test func `a pause, a hold and a retry carry over to another machine`() async throws {
+        let url = try await Self.database()
+        try self.configure(url, folder: "a")
+        try self.write(
+            steps: """
+                - { id: one, NOTE one }
+                - { id: ask, approve: { message: Go, from: [role:sre], timeout: 15m, on_timeout: refused } }
+                - { id: two, NOTE two }
+                """
+        )
+        let first = try Running(self.project.arguments(["run", "work.yaml"]))
+        try await first.says("--digest ")
+        let id = String(try #require(first.complaint.firstMatch(of: /approve (\S+) \w+ --digest/)).1)
+        try await self.output("pause", id, "--reason", "looking")
+        try await self.output("approve", id)
+        try await self.output("maintenance", "start", "--runbook", "work", "--for", "1h", "--reason", "noisy")
+        first.signal(SIGKILL)
+        _ = try await first.end()
+
+        try await self.changeMachine(of: url)
+        #expect(try await self.project.run("resume").complaint.contains("requested by ada: looking"))
+        #expect(try await self.output("maintenance", "list").contains("noisy"))
+        try await self.output("cancel", id)
+        let retry = try Running(self.project.arguments(["retry", id, "--yes"]))
+        defer { retry.signal(SIGKILL) }
+        try await retry.says("--digest ")
+        try await self.output(
+            "approve",
+            String(try #require(retry.complaint.firstMatch(of: /approve (\S+) \w+ --digest/)).1)
+        )
+        #expect(try await retry.end().status == 0 && self.ledger == "one\ntwo\n")
+    }
+
     @Test func `a migration after a promotion that may have lost commits freezes the store`() async throws {
         let url = try await Self.database()
         try self.configure(url, folder: "a")

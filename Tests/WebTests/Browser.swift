@@ -95,8 +95,13 @@ final class Browser: Sendable {
         return "/element/\(found.members?.first?.value.stringValue ?? "")"
     }
 
-    func click(_ selector: String) async throws {
-        try await self.send(self.element(selector) + "/click", [:])
+    func click(_ selector: String, attempts: Int = 5) async throws {
+        do {
+            try await self.send(self.element(selector) + "/click", [:])
+        } catch let failure as Failure where attempts > 1 && failure.description.contains("stale element") {
+            // A live region was replaced between finding the element and clicking it.
+            try await self.click(selector, attempts: attempts - 1)
+        }
     }
 
     func type(_ text: String, into selector: String) async throws {

@@ -167,6 +167,8 @@ import Testing
                 return socket.waitUntilClosed()
             }
             isWritten.wait()
+            // On a busy machine the daemon may have given up on this connection, and the next one needs the click too.
+            isWritten.signal()
             socket.send(frame: "not JSON")
             socket.send(frame: (try? String(contentsOfFile: file, encoding: .utf8)) ?? "")
             while let frame = socket.frame() {
