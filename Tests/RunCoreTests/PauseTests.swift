@@ -121,6 +121,15 @@ import Testing
         #expect(try run.send(.undoRequested(by: "lin", because: "", at: run.now)) == ["act start kafka on b1"])
     }
 
+    @Test func `a cancel ends a pause in finally, where it has nothing else to stop`() throws {
+        var run = try Transcript(runbook(Self.stop) + "finally:\n" + Self.start)
+        try run.start()
+        try run.execute()
+        try run.pause()
+        #expect(try run.execute().isEmpty)
+        #expect(try run.cancel() == ["act start kafka on b1"] && run.machine.pause == nil)
+    }
+
     @Test func `a paused run can be cancelled, and then runs its finally`() throws {
         var run = try Transcript(runbook(Self.stop) + "finally:\n" + Self.start)
         try run.start()

@@ -195,6 +195,13 @@ package struct RunMachine: Hashable, Sendable {
         guard case .running(let runbook) = self.stage else {
             return
         }
+        // The pause ends even if there is nothing left to cancel, so that the run can finish.
+        self.context.wasCancelled = true
+        defer {
+            if let ending = self.endPause() {
+                self.continueSteps(after: ending)
+            }
+        }
         guard !runbook.isCancelled else {
             self.context.note(.ignored(.notWaitedFor("the run is already being cancelled")))
             return
@@ -204,7 +211,7 @@ package struct RunMachine: Hashable, Sendable {
             return
         }
         self.context.isRollingBack = undoing && runbook.isInMain
-        self.context.wasCancelled = true
+
         var reason =
             "cancelled \(self.context.isRollingBack ? "with an undo " : "")by \(person)"
             + (because.isEmpty ? "" : ": \(because)")
@@ -214,9 +221,6 @@ package struct RunMachine: Hashable, Sendable {
         self.context.isCancelling = true
         self.move { runbook, context in runbook.cancel(because: reason, &context) }
         self.context.isCancelling = false
-        if let ending = self.endPause() {
-            self.continueSteps(after: ending)
-        }
     }
 
     /// Records the resolution of a doubt after the run has ended.

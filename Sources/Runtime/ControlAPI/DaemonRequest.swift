@@ -7,7 +7,7 @@ package enum DaemonRequest: Hashable, Sendable, Codable {
     ///
     /// With `pauses`, a run waits at its next change instead of failing.
     case freeze(because: String, cluster: String? = nil, pauses: Bool = false)
-    /// Lifts the freezes of all clusters, whoever owns them.
+    /// Lifts the freezes of all clusters: the operator's and the daemon's.
     case unfreeze
     /// Lifts the freeze of one cluster.
     case unfreezeCluster(String)
