@@ -166,7 +166,7 @@ package struct Timeline: Sendable {
             self.entered[step] = at
             self.verbs[step] = verb
             // These steps are instantaneous, so one line at their end is enough.
-            guard !["choose", "set", "finish"].contains(verb) else {
+            guard !PlanAction.evaluatingVerbs.union(["finish"]).contains(verb) else {
                 return []
             }
             return [Line(at: at, weight: .main, text: "▶ \(step) (\(verb))\(title.map { ": \($0)" } ?? "")")]
@@ -225,7 +225,7 @@ package struct Timeline: Sendable {
         let span = self.entered[step].map { at.elapsed(since: $0) } ?? .zero
         let took = span == .zero ? "" : " in \(span.rounded)"
         let verb = self.verbs[step] ?? ""
-        if isFine, ["choose", "set", "finish"].contains(verb) {
+        if isFine, PlanAction.evaluatingVerbs.union(["finish"]).contains(verb) {
             return Line(at: at, weight: .main, text: "✓ \(step) (\(verb))\(why)")
         }
         let mark = isFine ? "✓" : "✗"

@@ -89,9 +89,9 @@ extension TestFile {
             switch wanted.value {
             case .step(let name) where !StepPattern(name).mayFit(plan):
                 diagnostics.append(.testUnknownName("step", name, plan.runbook, at: wanted.span, known: steps))
-            case .notice(let channel?, _, _) where !plan.channels.contains(channel):
+            case .notice(let channel?, _, _) where !plan.notifiedChannels.contains(channel):
                 diagnostics.append(
-                    .testUnknownName("channel", channel, plan.runbook, at: wanted.span, known: plan.channels)
+                    .testUnknownName("channel", channel, plan.runbook, at: wanted.span, known: plan.notifiedChannels)
                 )
             case .step, .notice, .page, .command, .gap: break
             }
@@ -115,17 +115,5 @@ extension TestFile {
 extension Expectation {
     fileprivate var wanted: [Spanned<ExpectedEvent>] {
         self.avoids + [self.path, self.commands, self.notices].flatMap { $0?.elements ?? [] }
-    }
-}
-
-extension Plan {
-    fileprivate var channels: [String] {
-        var channels: [String] = []
-        for (_, state) in self.states {
-            if case .notify(let action) = state.action {
-                channels += action.channels.filter { !channels.contains($0) }
-            }
-        }
-        return channels
     }
 }

@@ -36,6 +36,10 @@ package struct Transition: Hashable, Sendable {
 
         static let otherwise = Exit("otherwise")
         static let ifUnknown = Exit("if_unknown")
+        /// The results of an `if` or an `ensure`.
+        static let isTrue = Exit("true")
+        static let isFalse = Exit("false")
+        static let isUnknown = Exit("unknown")
         static let granted = Exit("granted")
         static let denied = Exit("denied")
         static let done = Exit("done")
@@ -57,7 +61,7 @@ extension Plan {
     /// cancellation, and refusal because a configured selection is empty.
     package var transitions: [Transition] {
         let all = self.ownRegions.flatMap { region in
-            self[region].states.flatMap { state in
+            self[region].states.filter { $0.origin != .implied }.flatMap { state in
                 state.exits.map { exit, destination in
                     Transition(
                         step: state.step,
@@ -104,6 +108,7 @@ extension Plan {
             return "\(state.step) again"
         }
         return switch (destination, self[region].role) {
+        case (.state(let index), _) where self[region].states[index].origin == .implied: "the run escalates"
         case (.state(let index), _): self[region].states[index].step.text
         case (.fail, .main), (.fail, .called): "the run fails"
         case (.fail, .loop): "the iteration fails"
@@ -178,6 +183,10 @@ extension PlanState {
                 (.done, self.routes.succeeded), (.cannotDo, self.routes.failed), (.unanswered, self.routes.timedOut),
             ]
         case .notify: return self.isNotified ? [(.notified, self.routes.succeeded)] : [succeeded, failed]
+        case .choose(let action) where action.form != nil:
+            let unknown = action.branches.contains(where: \.when.mayBeUnknown) ? action.ifUnknown : nil
+            return action.branches.map { (.isTrue, $0.next) } + [(.isFalse, action.otherwise)]
+                + (unknown.map { [(.isUnknown, $0)] } ?? [])
         case .choose(let action):
             let branches = action.branches.enumerated().map { (Transition.Exit.branch($0 + 1), $1.next) }
             return branches + [(.otherwise, action.otherwise)] + (action.ifUnknown.map { [(.ifUnknown, $0)] } ?? [])
@@ -203,6 +212,8 @@ extension PlanState {
         after length: Milliseconds
     ) -> Transition.Exit? {
         switch (self.action, outcome) {
+        case (.choose(let action), _) where action.form != nil && chosen != nil:
+            outcome == .refused ? .isUnknown : chosen == "otherwise" ? .isFalse : .isTrue
         case (.choose(let action), .succeeded): action.exit(chosen)
         case (.approve, .succeeded): .granted
         case (.approve(let action), .refused), (.approve(let action), .timedOut):

@@ -109,7 +109,7 @@ extension Diagnostic {
     fileprivate var hasNamelessStep: Bool {
         switch self.code.number {
         case 102: self.typo?.meant == "id"
-        case 103: self.message.hasSuffix(" needs 'id'")
+
         case 108: self.message.hasSuffix(" is not a valid step name")
         default: self.indicatesMergedEntries
         }

@@ -150,7 +150,8 @@ package struct RunMachine: Hashable, Sendable {
         self.stage = .running(runbook)
         if let ending {
             self.endPause()
-            let outcome = self.context.conclude(ending.outcome)
+            let outcome = ending.outcome
+            self.context.noteLeftovers(after: outcome)
             self.stage = .over(outcome)
             if !outcome.isEarly {
                 self.context.clearDoubts()

@@ -140,12 +140,17 @@ extension Diagnostic {
         self.error(205, "'\(name)' is a reserved name", at: span, help: "choose another name")
     }
 
-    static func hiddenName(_ name: String, at span: SourceSpan, first: SourceSpan) -> Self {
+    static func hiddenName(
+        _ name: String,
+        of kind: String = "selection",
+        at span: SourceSpan,
+        first: SourceSpan
+    ) -> Self {
         self.error(
             206,
-            "'\(name)' would hide the selection of that name",
+            "'\(name)' would hide the \(kind) of that name",
             at: span,
-            notes: [Note(message: "the selection is here", span: first)],
+            notes: [Note(message: "the \(kind) is here", span: first)],
             help: "choose another name"
         )
     }

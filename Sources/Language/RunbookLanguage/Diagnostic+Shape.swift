@@ -164,7 +164,7 @@ extension Diagnostic {
             severity: .error,
             message: "\(what) has no steps",
             span: span,
-            help: "add a step, such as '- id: look' with a verb such as 'probe:'"
+            help: "add a step that begins with a verb, such as '- probe:'"
         )
     }
 

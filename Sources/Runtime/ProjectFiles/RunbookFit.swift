@@ -153,10 +153,17 @@ extension RunbookFile {
         let selection = mismatch.selection.flatMap { self.root?["targets"]?[$0] }.map { [$0] }
         let step = mismatch.place.flatMap { place in
             self.root?.first { node in
-                node["id"].map { Place(line: $0.span.start.line, column: $0.span.start.column) } == place
+                // A step without an id has the position of its title or its verb.
+                node.mapping?.contains { pair in
+                    let start = (["id", "title"].contains(pair.key.text) ? pair.value.span : pair.key.span).start
+                    return Place(line: start.line, column: start.column) == place
+                } ?? false
             }
         }
-        let parts = selection ?? step?.mapping?.filter { $0.key.text != "id" }.map(\.value) ?? []
+        let parts =
+            selection ?? step?.mapping?.filter { $0.key.text != "id" }.map(\.value) ?? self.root?["report_to"].map {
+                [$0]
+            } ?? []
         return parts.lazy.compactMap { part in part.first { $0.scalar?.text == word } }.first?.span
     }
 }

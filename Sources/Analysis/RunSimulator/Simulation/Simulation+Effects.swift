@@ -219,7 +219,7 @@ extension Simulation {
         self.verbs[key] = (verb, self.now)
         switch verb {
         // These verbs produce their own timeline lines.
-        case "choose", "notify", "finish", "set": break
+        case "choose", "if", "ensure", "notify", "finish", "set": break
         case "run" where title == nil: break
         case "wait" where title == nil: self.note(.step, step: key, self.awaited(at: key))
         case "probe" where title == nil: self.note(.step, step: key, "probes")

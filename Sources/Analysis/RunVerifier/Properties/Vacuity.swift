@@ -93,7 +93,9 @@ struct Vacuity {
 
     private func isChecked(_ property: Property, at state: PlanState) -> Bool {
         if property == .operatorIsNotified {
-            guard case .finish(let outcome, _) = state.action, outcome == .failed || outcome == .escalated else {
+            guard self.plan.reportTo == nil, case .finish(let outcome, _) = state.action,
+                outcome == .failed || outcome == .escalated
+            else {
                 return false
             }
             return !(self.plan.finally.map { self.plan[$0].states.contains(where: \.sendsNotification) } ?? false)
@@ -103,6 +105,11 @@ struct Vacuity {
         }
         switch self.plan.properties[index] {
         case .before(_, let then): return self.plan.holds(in: state) { $0.step == then }
+        case .everyPathNotifies(let channel, let unless) where self.plan.reportTo?.contains(channel) ?? false:
+            guard case .finish(.notNeeded, _) = state.action else {
+                return false
+            }
+            return state.severity == nil && unless != .notNeeded
         case .everyPathNotifies(_, let unless), .everyPathPasses(_, let unless):
             if let last = self.plan.finally, self.plan[last].states.contains(where: { self.rests(property, on: $0) }) {
                 return false
@@ -140,7 +147,7 @@ struct Vacuity {
             return nil
         }
         if case .everyPathNotifies(let channel, _) = property {
-            let notified = self.plan.channels
+            let notified = self.plan.notifiedChannels
             let known =
                 notified.isEmpty
                 ? "the runbook has no notifications" : "the runbook notifies \(notified.joined(separator: ", "))"
@@ -190,15 +197,5 @@ extension PlanProperty {
         case .neverTogether(let steps): steps
         case .atMost, .everyPathNotifies, .everyPathEndsWithin, .everyPathPasses, .possible: []
         }
-    }
-}
-
-extension Plan {
-    /// The channels that its steps notify, excluding those of gates.
-    fileprivate var channels: [String] {
-        let notified = self.states.flatMap { _, state -> [String] in
-            if case .notify(let action) = state.action { action.channels } else { [] }
-        }
-        return Set(notified).sorted()
     }
 }

@@ -287,7 +287,7 @@ struct TraceReplay {
         case .entered(let key, let verb, _):
             self.path.append(key.stepName)
             self.entered[key] = self.now
-            let importance = ["notify", "set", "finish", "choose", "pause"].contains(verb) ? 0 : 1
+            let importance = PlanAction.evaluatingVerbs.union(["notify", "finish", "pause"]).contains(verb) ? 0 : 1
             self.addLine("\(verb) '\(key)'", line: self.line(of: key), importance: importance)
         case .left(let key, let outcome, let reason) where ![.succeeded, .skipped].contains(outcome):
             let why = reason.map { ": \($0.prefix(120))" } ?? ""

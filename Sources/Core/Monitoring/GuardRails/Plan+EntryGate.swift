@@ -7,16 +7,6 @@ package import RunPlan
 package import RunVocabulary
 
 extension Plan {
-    private static let question = "may_it_start"
-
-    /// Whether the first step is the gate that ``asking(_:for:telling:because:)`` adds.
-    package var hasEntryGate: Bool {
-        guard let first = self[Plan.main].states.first, case .approve = first.action else {
-            return false
-        }
-        return first.step.text.hasPrefix(Self.question)
-    }
-
     /// Returns the plan with an approval gate before its first step.
     ///
     /// Without approval, the run ends `cancelled` and runs no step.
@@ -44,7 +34,7 @@ extension Plan {
         let end = main.states.count + 1
         main.states = main.states.map { $0.shiftedByOne() }
         let ask = PlanState(
-            step: self.freeName(Self.question),
+            step: self.freeName(Self.entryGateName),
             place: place,
             action: .approve(gate),
             routes: Routes(succeeded: main.states.isEmpty ? .end : .state(1), otherwise: .state(end))

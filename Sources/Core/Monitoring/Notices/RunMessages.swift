@@ -75,7 +75,11 @@ package struct RunMessages: Sendable {
                     + effects.leftoversText(of: run, outcome)
                 self.followUp(kind, id: "\(run)-ended", step: nil, text, at: moment, &changes)
             case .note(.cleanupStopped(let step, let reason, let own)):
-                let channels = own + self.routes.channels.filter { !own.contains($0) }
+                // The report of the run's ending has the same reason.
+                let reported = self.binding.plan.reportTo ?? []
+                let channels = (own + self.routes.channels.filter { !own.contains($0) }).filter {
+                    !reported.contains($0)
+                }
                 let text = "Run \(run) needs an operator: \(reason). For details: selfheal show \(run)"
                 let id = NoticeID("\(run)-\(step)-cleanup")
                 let notice = Notice(id: id, step: step, channels: channels, severity: .critical, message: text)

@@ -31,7 +31,8 @@ package struct RunRemarks: Hashable, Sendable {
         case .note(.leftBehind(let leftovers)): self.leftBehind = leftovers.text
         case .note(.cleanupStopped(_, let reason, _)): self.stoppedCleanup = reason
         case .note(.entered(let step, "finish", _)): self.isFinishing = self.isFinishing || !step.text.contains("/")
-        case .note(.entered(_, let verb, _)) where !self.isFinishing && !["notify", "choose", "set"].contains(verb):
+        case .note(.entered(_, let verb, _))
+        where !self.isFinishing && verb != "notify" && !PlanAction.evaluatingVerbs.contains(verb):
             self.lastPage = nil
         default: break
         }

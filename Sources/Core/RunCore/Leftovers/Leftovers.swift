@@ -56,7 +56,7 @@ extension RunContext {
         )
     }
 
-    /// Reports what the run leaves behind, and returns its outcome.
+    /// Returns the run's outcome, given that of its steps.
     ///
     /// A run that has stopped a node and failed to start it again has not succeeded, whatever route it took.
     mutating func conclude(_ verdict: RunOutcome) -> RunOutcome {
@@ -76,11 +76,14 @@ extension RunContext {
             self.reason = "the retry did not reach the cleanup of '\(first)', which the earlier run left undone"
             self.note(.cleanupStopped(first, reason: self.reason, channels: self.plan.failureChannels))
         }
+        return outcome
+    }
+
+    mutating func noteLeftovers(after outcome: RunOutcome) {
         let leftovers = self.leftovers(after: outcome)
         if !leftovers.isEmpty {
             self.note(.leftBehind(leftovers))
         }
-        return outcome
     }
 }
 

@@ -131,6 +131,7 @@ package struct PlanPreview: Sendable {
     package var longest: Milliseconds {
         let main = self.plan.deadline.map { min(self.worst, $0 + Self.stopping + self.cleanupTimeOfMain) } ?? self.worst
         return main + self.worstOfCleanup + (self.plan.undoesAnywhere ? self.worstOfUndoing : .zero)
+            + self.plan.runbookRegions.reportingTime
     }
 
     // MARK: Regions
@@ -267,7 +268,7 @@ package struct PlanPreview: Sendable {
         }
         let inside = self.cleanupTime
         let rest = [call.regions.onFailure, call.regions.finally].compactMap { $0 }
-            .reduce(Milliseconds.zero) { $0 + self.add($1, depth: depth + 1).worst }
+            .reduce(call.regions.reportingTime) { $0 + self.add($1, depth: depth + 1).worst }
         self.cleanupTime = inside + rest
         return (main.best, main.worst + rest)
     }

@@ -185,8 +185,8 @@ extension CleanupMachine {
         case nil: fingerprint.mix(0)
         case .completed: fingerprint.mix(1)
         case .cancelled: fingerprint.mix(2)
-        case .finished(let outcome, let reason):
-            fingerprint.mix("finished \(outcome.rawValue) \(view.readsReason ? reason : "")")
+        case .finished(let finish):
+            fingerprint.mix("finished \(finish.outcome.rawValue) \(view.readsReason ? finish.reason : "")")
         case .failed(let key, let outcome, let reason):
             fingerprint.mix("failed \(outcome.rawValue) \(view.readsReason ? "\(key) \(reason)" : "")")
         }

@@ -16,11 +16,6 @@ struct LoopMachine: Hashable, Sendable {
         var sequence: SequenceMachine
     }
 
-    private struct Finish: Hashable, Sendable {
-        let outcome: RunOutcome
-        let reason: String
-    }
-
     private let elements: [CELValue]
     /// The elements with the configuration's references sealed, or `nil` if they have no references.
     private let sealedElements: [CELValue]?
@@ -136,9 +131,9 @@ struct LoopMachine: Hashable, Sendable {
             self.outcomes[index] = .succeeded
             context.work?.value.finish(StepKey("\(step.key)[\(index)]"))
         case .cancelled: self.outcomes[index] = .cancelled
-        case .finished(let outcome, let reason):
+        case .finished(let finish):
             self.outcomes[index] = .succeeded
-            self.finish = self.finish ?? Finish(outcome: outcome, reason: reason)
+            self.finish = self.finish ?? finish
         case .failed(let key, let outcome, let reason):
             self.outcomes[index] = outcome
             self.failures += 1
@@ -213,7 +208,7 @@ struct LoopMachine: Hashable, Sendable {
         if self.outcomes.values.contains(.inDoubt) {
             completion.outcome = .inDoubt
         } else if let finish = self.finish {
-            completion.finish = finish.outcome
+            completion.finish = finish
             completion.reason = finish.reason
         }
         completion.items = self.elements.indices.map { index in

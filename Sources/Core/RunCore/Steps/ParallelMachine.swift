@@ -21,11 +21,6 @@ struct ParallelMachine: Hashable, Sendable {
         var sequence: SequenceMachine
     }
 
-    private struct Finish: Hashable, Sendable {
-        let outcome: RunOutcome
-        let reason: String
-    }
-
     private var running: [Running] = []
     private var outcomes: [Int: Outcome] = [:]
     private var failures: [String] = []
@@ -117,9 +112,9 @@ struct ParallelMachine: Hashable, Sendable {
         switch ending {
         case .completed: self.outcomes[index] = .succeeded
         case .cancelled: self.outcomes[index] = .cancelled
-        case .finished(let outcome, let reason):
+        case .finished(let finish):
             self.outcomes[index] = .succeeded
-            self.finish = self.finish ?? Finish(outcome: outcome, reason: reason)
+            self.finish = self.finish ?? finish
         case .failed(let key, let outcome, let reason):
             self.outcomes[index] = outcome
             self.failures.append("branch '\(name)': \(key): \(reason)")
@@ -149,7 +144,7 @@ struct ParallelMachine: Hashable, Sendable {
             completion = StepCompletion(.cancelled, reason: reason ?? "stopped")
         } else if let finish = self.finish {
             completion = StepCompletion(.succeeded, reason: finish.reason)
-            completion.finish = finish.outcome
+            completion.finish = finish
         } else {
             completion = StepCompletion(self.isEnough(action) ? .succeeded : .failed, reason: reason)
         }

@@ -7,13 +7,14 @@ import RunVocabulary
 /// Executes one runbook, either the run's own or a called one.
 ///
 /// ```
-///     ready ──▶ main ──ends──────────────────────────────────────▶ finally ──▶ over
+///     ready ──▶ main ──ends──────────────────────────────────────▶ finally ──▶ reporting ──▶ over
 ///                 │ fails ──▶ undoing ──▶ on_failure ──ends──────────▲
 ///                 └ cancel ─────────────────────────────────────────┘
 /// ```
 ///
 /// *Undoing* is skipped unless `on_failure` has `undo: true`. A cancel with an undo passes through it, and not through
 /// `on_failure`. `finally` runs at every end and cannot be stopped. A caller never undoes these cleanup actions.
+/// *Reporting* is skipped without `report_to`. It comes last, so that it sends the final outcome.
 struct RunbookMachine: Hashable, Sendable {
     enum Move: Hashable, Sendable {
         case enter
@@ -37,6 +38,7 @@ struct RunbookMachine: Hashable, Sendable {
         case undoing(CopyOnWriteBox<UndoMachine>)
         case onFailure(CopyOnWriteBox<SequenceMachine>)
         case finally(CopyOnWriteBox<SequenceMachine>)
+        indirect case reporting(Notice)
         case over
     }
 
@@ -52,6 +54,8 @@ struct RunbookMachine: Hashable, Sendable {
     private var stage: Stage = .ready
     /// The outcome to report once `on_failure` and `finally` have run.
     private var verdict: RunOutcome = .succeeded
+    /// The `finish` step that has set the verdict, if any.
+    private var finish: Finish?
     private var isInDoubt = false
     /// The values of `run.step` and `run.reason` when the cleanup lists began.
     ///
@@ -133,7 +137,7 @@ struct RunbookMachine: Hashable, Sendable {
             self.stage = .ready
             sequence.value.markCancelling(context)
             self.stage = .onFailure(sequence)
-        case .ready, .finally, .over: break
+        case .ready, .finally, .reporting, .over: break
         }
     }
 
@@ -142,7 +146,7 @@ struct RunbookMachine: Hashable, Sendable {
     /// Whether only `finally` is left.
     var isFinalizing: Bool {
         switch self.stage {
-        case .finally, .over: true
+        case .finally, .reporting, .over: true
         case .ready, .main, .undoing, .onFailure: false
         }
     }
@@ -151,7 +155,7 @@ struct RunbookMachine: Hashable, Sendable {
     var isFailing: Bool {
         switch self.stage {
         case .undoing, .onFailure: true
-        case .ready, .main, .finally, .over: false
+        case .ready, .main, .finally, .reporting, .over: false
         }
     }
 
@@ -160,7 +164,7 @@ struct RunbookMachine: Hashable, Sendable {
         switch self.stage {
         case .main(let sequence), .onFailure(let sequence), .finally(let sequence): return sequence.value.wakeAt
         case .undoing(let undo): return undo.value.wakeAt
-        case .ready, .over: return nil
+        case .ready, .reporting, .over: return nil
         }
     }
 
@@ -168,7 +172,7 @@ struct RunbookMachine: Hashable, Sendable {
         switch self.stage {
         case .main(let sequence), .onFailure(let sequence), .finally(let sequence): sequence.value.visit(body)
         case .undoing(let undo): undo.value.visit(body)
-        case .ready, .over: break
+        case .ready, .reporting, .over: break
         }
     }
 
@@ -196,7 +200,15 @@ struct RunbookMachine: Hashable, Sendable {
             self.stage = .ready
             let ending = context.within(outer) { sequence.value.make(move, &$0) }
             self.stage = .finally(sequence)
-            return ending.map { self.endFinally($0, &context) }
+            return ending.flatMap { self.endFinally($0, &context) }
+        case .reporting(let notice):
+            if case .resume = move {
+                context.ask(for: .notify(notice))
+            }
+            guard case .handle(.notified(notice.id, _, _)) = move else {
+                return nil
+            }
+            return self.close()
         case .ready, .over: return nil
         }
     }
@@ -214,10 +226,10 @@ struct RunbookMachine: Hashable, Sendable {
             // A successful run does not report the reason of an earlier handled failure.
             context.reason = ""
             return self.enterFinally(&context)
-        case .finished(let outcome, let reason):
-            self.verdict = outcome
-            if !reason.isEmpty || outcome == .succeeded || outcome == .notNeeded {
-                context.reason = reason
+        case .finished(let finish):
+            (self.verdict, self.finish) = (finish.outcome, finish)
+            if !finish.reason.isEmpty || !finish.outcome.isEarly {
+                context.reason = finish.reason
             }
             return self.enterFinally(&context)
         case .cancelled where self.isCancelled:
@@ -294,14 +306,15 @@ struct RunbookMachine: Hashable, Sendable {
         }
         context.removeUndoEntries(under: "\(self.prefix)on_failure/")
         switch ending {
-        case .finished(_, let reason) where self.verdict == .escalated:
+        case .finished(let finish) where self.verdict == .escalated:
+            let reason = finish.reason
             // The undo has stopped, and no `finish` can override that.
             let isNotified = reason.firstRange(of: context.reason) != nil
             context.reason = isNotified ? reason : reason.isEmpty ? context.reason : "\(reason); \(context.reason)"
-        case .finished(let outcome, let reason):
-            self.verdict = outcome
-            if !reason.isEmpty {
-                context.reason = reason
+        case .finished(let finish):
+            (self.verdict, self.finish) = (finish.outcome, finish)
+            if !finish.reason.isEmpty {
+                context.reason = finish.reason
             }
         case .failed(_, .inDoubt, _) where self.isCancelled: self.isInDoubt = true
         case .completed, .failed, .cancelled: break
@@ -318,7 +331,7 @@ struct RunbookMachine: Hashable, Sendable {
         return self.make(.enter, &context)
     }
 
-    private mutating func endFinally(_ ending: SequenceMachine.Ending, _ context: inout RunContext) -> Ending {
+    private mutating func endFinally(_ ending: SequenceMachine.Ending, _ context: inout RunContext) -> Ending? {
         self.restoreReason(&context)
         context.removeUndoEntries(under: "\(self.prefix)finally/")
         guard !context.binding.followsFirstRules else {
@@ -334,8 +347,8 @@ struct RunbookMachine: Hashable, Sendable {
             context.failedStep = wasFine ? key.text : context.failedStep
             context.reason = context.reason.isEmpty ? stop.reason : "\(context.reason); \(stop.reason)"
             context.note(.cleanupStopped(key, reason: stop.reason, channels: stop.channels))
-        case .finished(let outcome, let reason) where wasFine && (outcome == .failed || outcome == .escalated):
-            (self.verdict, context.reason) = (outcome, reason)
+        case .finished(let finish) where wasFine && (finish.outcome == .failed || finish.outcome == .escalated):
+            (self.verdict, self.finish, context.reason) = (finish.outcome, finish, finish.reason)
         case .completed, .finished, .cancelled: break
         }
         return self.end(&context)
@@ -351,10 +364,32 @@ struct RunbookMachine: Hashable, Sendable {
         }
     }
 
-    private mutating func end(_ context: inout RunContext) -> Ending {
+    private mutating func end(_ context: inout RunContext) -> Ending? {
         if context.reportUndoneCleanup(under: self.prefix) {
             self.verdict = .escalated
         }
+        if self.prefix.isEmpty {
+            self.verdict = context.conclude(self.verdict)
+        }
+        guard let channels = self.regions.reportTo, self.wasAllowedToStart(context),
+            let notice = context.report(self.verdict, after: self.finish, to: channels, prefix: self.prefix)
+        else {
+            return self.close()
+        }
+        self.stage = .reporting(notice)
+        context.ask(for: .notify(notice))
+        return nil
+    }
+
+    /// Whether the run has passed its approval to start, if it has one; otherwise the daemon reports its end.
+    private func wasAllowedToStart(_ context: RunContext) -> Bool {
+        guard self.prefix.isEmpty, context.plan.hasEntryGate, let gate = context.plan[Plan.main].states.first else {
+            return true
+        }
+        return self.outer.record(of: gate.step)?.outcome == .succeeded
+    }
+
+    private mutating func close() -> Ending {
         self.stage = .over
         return Ending(outcome: self.verdict, isInDoubt: self.isInDoubt)
     }
@@ -407,6 +442,7 @@ extension RunbookMachine {
             fingerprint.mix(3)
             sequence.value.mix(into: &fingerprint, view, context, isOutermost: true)
         case .over: fingerprint.mix(5)
+        case .reporting: fingerprint.mix(6)
         }
         fingerprint.mix(self.verdict.rawValue)
         fingerprint.mix(self.isInDoubt)
@@ -426,7 +462,7 @@ extension RunbookMachine {
     func ahead(_ view: PlanRelevance) -> PlanRelevance.Live {
         switch self.stage {
         case .main(let sequence), .onFailure(let sequence), .finally(let sequence): sequence.value.ahead(view)
-        case .undoing: view.liveInCleanup
+        case .undoing, .reporting: view.liveInCleanup
         case .ready, .over: view.liveAnywhere
         }
     }

@@ -19,7 +19,7 @@ import RunVocabulary
 struct SequenceMachine: Hashable, Sendable {
     enum Ending: Hashable, Sendable {
         case completed
-        case finished(RunOutcome, reason: String)
+        case finished(Finish)
         case failed(StepKey, Outcome, reason: String)
         case cancelled
     }
@@ -171,7 +171,7 @@ struct SequenceMachine: Hashable, Sendable {
             self.retries = nil
             context.note(.left(step.key, done.outcome, reason: done.reason))
             if let finish = done.finish {
-                return .finished(finish, reason: done.reason ?? "")
+                return .finished(finish)
             }
             if done.outcome == .cancelled || self.isCancelling {
                 let isInDoubt = done.outcome == .inDoubt
@@ -180,7 +180,7 @@ struct SequenceMachine: Hashable, Sendable {
             let destination = done.next ?? planned.state.routes.destination(of: done.outcome)
             if done.outcome != .succeeded, done.outcome != .skipped, !self.isHarmless(destination, after: planned) {
                 context.failedStep = step.key.text
-                context.reason = done.reason ?? done.outcome.rawValue
+                context.reason = planned.state.reason(ofFailure: done)
             }
             switch self.enterState(destination, from: (step.key, done), &context) {
             case .left(let next): completion = next
@@ -326,6 +326,17 @@ struct SequenceMachine: Hashable, Sendable {
     }
 }
 
+extension PlanState {
+    /// Returns the run's reason after the step has not succeeded, which for a condition includes its title.
+    fileprivate func reason(ofFailure completion: StepCompletion) -> String {
+        let reason = completion.reason ?? completion.outcome.rawValue
+        guard case .choose(let action) = self.action, action.form != nil, let title = self.title else {
+            return reason
+        }
+        return "the check '\(title)' \(completion.outcome == .failed ? "failed" : "has no result"): \(reason)"
+    }
+}
+
 /// The visit counts of a list's states.
 ///
 /// Most states are entered once, which a bit set records for the first 64, so copying a machine copies nothing for
@@ -375,7 +386,7 @@ struct StepCompletion: Hashable, Sendable {
     var runOutcome: RunOutcome?
     /// The destination that `choose` selected, which overrides the state's routes.
     var next: Destination?
-    var finish: RunOutcome?
+    var finish: Finish?
     /// Whether a command was sent, and whether a guard rail refused one; set only for a step that can ask an operator.
     var wasAttempted = false
     var isRefusedByGuardRail = false

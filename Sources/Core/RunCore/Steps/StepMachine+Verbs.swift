@@ -159,6 +159,33 @@ extension StepMachine {
         return completion
     }
 
+    /// Evaluates an `if` or an `ensure`.
+    ///
+    /// An unknown condition refuses the step, and a false `ensure` fails it.
+    func check(_ action: ChooseAction, _ context: inout RunContext) -> StepCompletion {
+        guard let branch = action.branches.first else {
+            return self.choose(action, &context)
+        }
+        var completion = StepCompletion(.succeeded)
+        switch context.verdict(on: branch.when) {
+        case .holds:
+            completion.next = branch.next
+            context.note(.chose(self.key, branch: self.planned.choices[0]))
+        case .fails:
+            if action.form == .ensure {
+                completion = StepCompletion(.failed, reason: context.explanation(ofFalse: branch.when))
+            }
+            completion.next = action.otherwise
+            context.note(.chose(self.key, branch: "otherwise"))
+        case .unknown(let why):
+            let reason = context.explanation(ofUnknown: branch.when, because: why)
+            completion = StepCompletion(.refused, reason: reason)
+            completion.next = action.ifUnknown ?? .fail
+            context.note(.chose(self.key, branch: reason))
+        }
+        return completion
+    }
+
     func set(_ values: [NamedExpression], _ context: RunContext) -> StepCompletion {
         var completion = StepCompletion(.succeeded)
         for named in values {

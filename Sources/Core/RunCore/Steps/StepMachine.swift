@@ -339,7 +339,8 @@ struct StepMachine: Hashable, Sendable {
         case .approve(let action): return self.begin(action, self.planned.state, &context)
         case .confirm(let action): return self.begin(manualStep: action, &context)
         case .notify(let action): return self.begin(action, &context)
-        case .choose(let action): return self.choose(action, &context)
+        case .choose(let action):
+            return action.form == nil ? self.choose(action, &context) : self.check(action, &context)
         case .forEach(let action): return self.begin(action, &context)
         case .parallel(let action): return self.begin(action, &context)
         case .call(let action): return self.begin(action, &context)
@@ -347,7 +348,11 @@ struct StepMachine: Hashable, Sendable {
         case .pause(let length): return self.begin(pause: length, context)
         case .finish(let outcome, let message):
             var completion = StepCompletion(.succeeded, reason: message.map { context.text(of: $0) })
-            completion.finish = outcome
+            completion.finish = Finish(
+                outcome: outcome,
+                reason: completion.reason ?? "",
+                severity: self.planned.state.severity
+            )
             return completion
         }
     }

@@ -22,7 +22,9 @@ struct StoppedCleanup {
         guard hasAction else {
             return nil
         }
-        let names = skipped.filter { !["set", "choose", "finish"].contains($0.action.verb) }.map(\.step.text)
+        let names = skipped.filter {
+            !PlanAction.evaluatingVerbs.contains($0.action.verb) && $0.action.verb != "finish"
+        }.map(\.step.text)
         self.reason =
             "the cleanup step '\(key.stepName)' did not succeed: \(why)"
             + (names.isEmpty ? "" : "; skipped cleanup: \(names.joined(separator: ", "))")
@@ -31,6 +33,9 @@ struct StoppedCleanup {
 
     /// Returns the channels that a runbook notifies of failures.
     static func channels(of regions: RunbookRegions, in plan: Plan) -> [String] {
+        if let channels = plan.reportTo ?? regions.reportTo {
+            return channels
+        }
         let ofFailure = self.channels(
             of: [regions.onFailure, plan.onFailure].flatMap { $0.map { plan[$0].states } ?? [] }
         )

@@ -7,16 +7,26 @@ package import CELExpressions
 package enum HostFunctions {
     package static let declarations: [CELFunctionDeclaration] = [
         .function("quorum", [.list(.record(ResultTypes.node))], .int),
+        .function("has_quorum", [.list(.record(ResultTypes.node))], .bool),
         .function("best", [.list(.parameter("R"))], .parameter("R")),
+        .function("problems", [.list(.parameter("R"))], .list(.string)),
     ]
 
     /// The fields of nodes and results that each function reads implicitly, by function name.
-    package static let fieldsRead: [String: Set<String>] = ["quorum": ["voter"], "best": ["epoch", "zxid"]]
+    package static let fieldsRead: [String: Set<String>] = [
+        "quorum": ["voter"], "has_quorum": ["voter", "serving"], "best": ["epoch", "zxid"],
+        "problems": ["problem", "name"],
+    ]
+
+    /// The functions that read the probed state of the nodes that they are given.
+    package static let observing: Set<String> = ["has_quorum", "problems"]
 
     package static let table = CELHostFunctions { name, arguments throws(CELEvaluationError) in
         switch name {
         case "quorum": try Self.quorum(arguments)
+        case "has_quorum": try Self.hasQuorum(arguments)
         case "best": try Self.best(arguments)
+        case "problems": try Self.problems(arguments)
         default: nil
         }
     }
@@ -30,6 +40,67 @@ package enum HostFunctions {
         }
         let voters = nodes.count { if case .bool(true) = Self.field("voter", of: $0) { true } else { false } }
         return .int(Int64(Inventory.quorum(voters: voters)))
+    }
+
+    /// Returns whether a majority of the voters serves, which is unknown only if the unknown nodes decide it.
+    private static func hasQuorum(_ arguments: [CELValue]) throws(CELEvaluationError) -> CELValue {
+        guard case .list(let nodes) = arguments.first else {
+            throw CELEvaluationError(.hostFunction, "'has_quorum' needs a list of nodes")
+        }
+        var (voters, serving, undecided) = (0, 0, 0)
+        var unknown: CELUnknown?
+        for node in nodes {
+            guard case .bool(let isVoter)? = Self.field("voter", of: node) else {
+                return .unknown(Self.reason(forUnknown: "voter", of: node))
+            }
+            guard isVoter else {
+                continue
+            }
+            voters += 1
+            if case .bool(let isServing)? = Self.field("serving", of: node) {
+                serving += isServing ? 1 : 0
+            } else {
+                undecided += 1
+                let reason = Self.reason(forUnknown: "serving", of: node)
+                unknown = unknown?.merged(with: reason) ?? reason
+            }
+        }
+        let needed = Inventory.quorum(voters: voters)
+        if let unknown, serving < needed, serving + undecided >= needed {
+            return .unknown(unknown)
+        }
+        return .bool(serving >= needed)
+    }
+
+    private static func reason(forUnknown field: String, of node: CELValue) -> CELUnknown {
+        node.uncertainty ?? Self.field(field, of: node)?.uncertainty ?? CELUnknown("a node has no '\(field)'")
+    }
+
+    /// Returns `NAME: PROBLEM` for each result or node that has a problem.
+    private static func problems(_ arguments: [CELValue]) throws(CELEvaluationError) -> CELValue {
+        guard case .list(let elements) = arguments.first else {
+            throw CELEvaluationError(.hostFunction, "'problems' needs a list of results or nodes")
+        }
+        var lines: [CELValue] = []
+        for element in elements {
+            let problem = Self.field("problem", of: element) ?? element
+            if let unknown = problem.uncertainty {
+                return .unknown(unknown)
+            }
+            guard Self.field("problem", of: element) != nil, case .string(let text) = problem else {
+                throw CELEvaluationError(.hostFunction, "'problems' needs results or nodes that have a 'problem'")
+            }
+            guard !text.isEmpty else {
+                continue
+            }
+            let name = Self.field("name", of: Self.field("target", of: element) ?? element)
+            if case .string(let name)? = name, !name.isEmpty {
+                lines.append(.string("\(name): \(text)"))
+            } else {
+                lines.append(problem)
+            }
+        }
+        return .list(lines)
     }
 
     /// Returns the result with the highest epoch and then zxid, whose data can seed a new quorum.

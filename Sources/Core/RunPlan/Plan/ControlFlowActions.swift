@@ -24,6 +24,15 @@ package struct ChooseAction: Hashable, Sendable, Codable {
         }
     }
 
+    /// A verb with one condition, which compiles to a choice with one branch.
+    package enum Form: String, Hashable, Sendable, Codable {
+        case condition = "if"
+        /// A guard, which fails if its condition is false.
+        case ensure = "ensure"
+    }
+
+    /// `nil` for `choose`.
+    package var form: Form?
     package var branches: [Branch]
     package var otherwise: Destination
     /// The destination for an unknown condition, which defaults to `otherwise`.
@@ -36,6 +45,7 @@ package struct ChooseAction: Hashable, Sendable, Codable {
     }
 
     private enum CodingKeys: String, CodingKey {
+        case form = "form"
         case branches = "branches"
         case otherwise = "otherwise"
         case ifUnknown = "ifUnknown"

@@ -14,7 +14,7 @@ package import RunVocabulary
 package struct Plan: Hashable, Sendable, Codable {
     /// The newest plan format, which is incremented when older engines could not read a plan or would misread it.
     ///
-    /// Format 2 adds `cleanup`, `ask` and `confirm`.
+    /// ``oldestFormat`` defines what each format adds.
     package static let formatVersion = 2
 
     /// The oldest format that can express the plan, so that a new format changes no existing digest.
@@ -54,6 +54,8 @@ package struct Plan: Hashable, Sendable, Codable {
     /// `nil` means `false`.
     package var undoesOnFailure: Bool?
     package var finally: RegionID?
+    /// The channels that receive the run's ending, or `nil` if there are none.
+    package var reportTo: [String]?
 
     package init(runbook: String, title: String, severity: Severity, source: String, regions: [PlanRegion]) {
         self.runbook = runbook
@@ -64,6 +66,17 @@ package struct Plan: Hashable, Sendable, Codable {
     }
 
     package static let main = RegionID(0)
+
+    /// The start of the name of the approval that the daemon adds before the first step.
+    package static let entryGateName = "may_it_start"
+
+    /// Whether the first step is the approval to start.
+    package var hasEntryGate: Bool {
+        guard let first = self[Plan.main].states.first, case .approve = first.action else {
+            return false
+        }
+        return first.step.text.hasPrefix(Self.entryGateName)
+    }
 
     package subscript(region: RegionID) -> PlanRegion {
         self.regions[region.index]
@@ -112,6 +125,7 @@ package struct Plan: Hashable, Sendable, Codable {
         case onFailure = "onFailure"
         case undoesOnFailure = "undoesOnFailure"
         case finally = "finally"
+        case reportTo = "reportTo"
     }
 }
 

@@ -24,6 +24,9 @@ package indirect enum PlanAction: Hashable, Sendable, Codable {
     case pause(length: Expression)
     case finish(outcome: RunOutcome, message: Template?)
 
+    /// The verbs that only evaluate expressions, and therefore do no work.
+    package static let evaluatingVerbs: Set<String> = ["choose", "if", "ensure", "set"]
+
     /// The verb as a runbook writes it.
     package var verb: String {
         switch self {
@@ -34,7 +37,7 @@ package indirect enum PlanAction: Hashable, Sendable, Codable {
         case .approve: "approve"
         case .confirm: "confirm"
         case .notify: "notify"
-        case .choose: "choose"
+        case .choose(let action): action.form?.rawValue ?? "choose"
         case .forEach: "for_each"
         case .parallel: "parallel"
         case .call: "call"

@@ -5,6 +5,14 @@ package import RunVocabulary
 
 /// One step: its action, guards, limits and routes.
 package struct PlanState: Hashable, Sendable, Codable {
+    /// The source of a state whose name the author did not choose.
+    package enum Origin: String, Hashable, Sendable, Codable {
+        /// A step without an `id`.
+        case unnamed = "unnamed"
+        /// The `finish` behind `escalate`, which the author did not write as a step.
+        case implied = "implied"
+    }
+
     package var step: StepName
     package var title: String?
     package var place: Place
@@ -35,6 +43,12 @@ package struct PlanState: Hashable, Sendable, Codable {
     package var outputs: [StepOutput]?
     /// The number of bytes kept of each text of each target, or `nil` for the default.
     package var maxOutput: Int?
+    /// The titles of the groups around it in its own region, outermost first, or `nil` if there are none.
+    package var phases: [String]?
+    /// `nil` for a step with an `id`.
+    package var origin: Origin?
+    /// The severity with which a `finish` is reported, or `nil` for that of its outcome.
+    package var severity: Severity?
 
     package init(step: StepName, place: Place, action: PlanAction, routes: Routes) {
         self.step = step
@@ -61,6 +75,9 @@ package struct PlanState: Hashable, Sendable, Codable {
         case routes = "routes"
         case outputs = "outputs"
         case maxOutput = "maxOutput"
+        case phases = "phases"
+        case origin = "origin"
+        case severity = "severity"
     }
 }
 

@@ -69,19 +69,23 @@ package struct RunbookRegions: Hashable, Sendable, Codable {
     package var undoes: Bool
     package var finally: RegionID?
     package var deadline: Milliseconds?
+    /// The channels that receive its ending, without those that its callers report to.
+    package var reportTo: [String]?
 
     package init(
         main: RegionID,
         onFailure: RegionID? = nil,
         undoes: Bool = false,
         finally: RegionID? = nil,
-        deadline: Milliseconds? = nil
+        deadline: Milliseconds? = nil,
+        reportTo: [String]? = nil
     ) {
         self.main = main
         self.onFailure = onFailure
         self.undoes = undoes
         self.finally = finally
         self.deadline = deadline
+        self.reportTo = reportTo
     }
 
     private enum CodingKeys: String, CodingKey {
@@ -90,6 +94,7 @@ package struct RunbookRegions: Hashable, Sendable, Codable {
         case undoes = "undoes"
         case finally = "finally"
         case deadline = "deadline"
+        case reportTo = "reportTo"
     }
 }
 
@@ -175,7 +180,8 @@ extension Plan {
             onFailure: self.onFailure,
             undoes: self.undoesOnFailure ?? false,
             finally: self.finally,
-            deadline: self.deadline
+            deadline: self.deadline,
+            reportTo: self.reportTo
         )
     }
 }

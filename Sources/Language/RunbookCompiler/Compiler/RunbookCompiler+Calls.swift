@@ -79,6 +79,7 @@ extension RunbookCompiler {
         }
         var inner = RunbookCompiler(syntax: syntax, path: path, loader: self.loader)
         inner.callers = self.callers + [path]
+        inner.callersReportTo = self.callersReportTo.union(self.syntax.reportTo.map(\.value))
         inner.regions = self.regions
         inner.reportedFiles = self.reportedFiles
         let (plan, regions) = inner.plan(as: .called)

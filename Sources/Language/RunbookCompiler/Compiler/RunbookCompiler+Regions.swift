@@ -29,8 +29,11 @@ struct RegionScope {
         return scope
     }
 
+    /// The default successor of the step being compiled, if it is not the one below.
+    var laidOutSuccessor: Destination?
+
     var following: Destination {
-        self.current + 1 < self.count ? .state(self.current + 1) : .end
+        self.laidOutSuccessor ?? (self.current + 1 < self.count ? .state(self.current + 1) : .end)
     }
 }
 
@@ -75,7 +78,8 @@ extension RunbookCompiler {
         let hadLostJump = self.hasUnknownJumpTarget
         self.hasUnknownJumpTarget = false
         for index in steps.indices {
-            scope.current = index
+            (scope.current, scope.laidOutSuccessor) = (index, nil)
+            scope.laidOutSuccessor = steps[index].following.map { self.destination($0, scope) }
             let state = self.state(steps[index], &scope)
             list.add(state.action, scope, known: self.environment.steps, regions: self.regions)
             graph.append(state)
@@ -114,6 +118,9 @@ extension RunbookCompiler {
             routes: self.routes(step, scope)
         )
         state.title = step.title?.value
+        state.phases = step.phases.isEmpty ? nil : step.phases
+        state.origin = step.origin
+        state.severity = self.severity(of: step)
         state.when = when
         state.require = step.require.flatMap { self.expression($0, expecting: .bool, in: scope.types) }
         state.deadline = step.deadline?.value
@@ -133,6 +140,17 @@ extension RunbookCompiler {
         state.retry = step.retry.flatMap { self.retry($0, of: step) }
         self.checkKeys(step)
         return state
+    }
+
+    private mutating func severity(of step: StepSyntax) -> Severity? {
+        guard case .finish(let finish) = step.verb, let severity = finish.severity else {
+            return nil
+        }
+        if self.syntax.reportTo.isEmpty {
+            let help = "it applies to the report of the run's ending; add 'report_to: [CHANNEL]' to the runbook"
+            self.report(.keyWithoutEffect("severity", verb: step.verb.word, at: severity.span, help: help))
+        }
+        return severity.value
     }
 
     private static func canTimeOut(_ verb: VerbSyntax) -> Bool {
@@ -177,6 +195,9 @@ extension RunbookCompiler {
             return .state(index)
         }
         // Searching for suggestions a thousand times would make a broken file slow to check.
+        if step.value == ListExit.end || step.value == ListExit.fail {
+            return step.value == ListExit.end ? .end : .fail
+        }
         guard self.diagnostics.count < Self.diagnosticLimit else {
             self.hasUnknownJumpTarget = true
             return scope.following

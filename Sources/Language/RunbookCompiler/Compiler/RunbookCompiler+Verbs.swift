@@ -72,9 +72,15 @@ extension RunbookCompiler {
     }
 
     private mutating func targets(_ syntax: TargetsSyntax, _ scope: RegionScope) -> Targets? {
-        guard let expression = syntax.nodes.flatMap({ self.expression($0, expecting: Self.nodes, in: scope.types) })
-        else {
+        guard let nodes = syntax.nodes else {
             return nil
+        }
+        let isOne = nodes.cel.map(scope.types.isOneNode) ?? false
+        guard var expression = self.expression(nodes, expecting: isOne ? nil : Self.nodes, in: scope.types) else {
+            return nil
+        }
+        if isOne, let list = CELExpression.parse("[\(expression.text)\(expression.text.holds("//") ? "\n" : "")]").0 {
+            expression = Expression(list, place: expression.place, reads: expression.reads)
         }
         return Targets(nodes: expression, expected: syntax.expected?.value)
     }
@@ -300,13 +306,13 @@ extension RunbookCompiler {
         let otherwise = syntax.otherwise.map { self.destination($0, scope) }
         // The unparsable part may have been the 'if_unknown'.
         let assumed: Destination? = syntax.isIncomplete ? scope.following : nil
-        return .choose(
-            ChooseAction(
-                branches: branches,
-                otherwise: otherwise ?? scope.following,
-                ifUnknown: syntax.ifUnknown.map { self.destination($0, scope) } ?? assumed
-            )
+        var action = ChooseAction(
+            branches: branches,
+            otherwise: otherwise ?? scope.following,
+            ifUnknown: syntax.ifUnknown.map { self.destination($0, scope) } ?? assumed
         )
+        action.form = syntax.form
+        return .choose(action)
     }
 
     /// A placeholder for an invalid condition, so that its destination still counts as reachable.

@@ -32,6 +32,8 @@ package struct RunbookCompiler {
     var callers: [String]
     /// The files whose errors have been reported.
     var reportedFiles: Set<String> = []
+    /// The channels to which the runbooks that call this one report.
+    var callersReportTo: Set<String> = []
     /// The names of the secret parameters.
     let secretNames: Set<String>
     /// Whether the value being compiled is sent and never shown.
@@ -101,6 +103,15 @@ package struct RunbookCompiler {
     static let diagnosticLimit = 100
 
     mutating func report(_ diagnostic: Diagnostic) {
+        // A mistake in a named expression is found at each of its uses.
+        let isRepeated =
+            !self.syntax.definitions.isEmpty
+            && self.diagnostics.suffix(Self.diagnosticLimit).contains {
+                $0.span == diagnostic.span && $0.message == diagnostic.message
+            }
+        guard !isRepeated else {
+            return
+        }
         self.diagnostics.append(diagnostic)
     }
 
@@ -121,6 +132,9 @@ package struct RunbookCompiler {
             regions: []
         )
         plan.owner = syntax.owner?.value
+        var reported = self.callersReportTo
+        let channels = syntax.reportTo.map(\.value).filter { reported.insert($0).inserted }
+        plan.reportTo = channels.isEmpty ? nil : channels
         plan.isForMassFailure = syntax.isForMassFailure
         plan.fresh = syntax.fresh?.value ?? plan.fresh
         plan.deadline = syntax.deadline?.value
@@ -151,10 +165,7 @@ package struct RunbookCompiler {
         var regions = plan.runbookRegions
         regions.main = main
         if role == .main {
-            let isNew = { (state: PlanState) in
-                state.cleanup != nil || state.asks != nil || state.action.verb == "confirm"
-            }
-            plan.format = plan.regions.contains { $0.states.contains(where: isNew) } ? 2 : 1
+            plan.format = plan.oldestFormat
             self.checkCallsNamedCleanup(in: plan)
             if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasErrors, !self.earlier.hasErrors {
                 self.checkParametersAreGiven(plan)
@@ -174,6 +185,7 @@ package struct RunbookCompiler {
             self.warnOfUngatedDataLoss(plan)
             self.warnOfUnusedParameters()
             self.warnOfUnusedSettings()
+            self.warnOfUnusedDefinitions()
             self.warnOfIdleProperties(plan)
         }
         let rules = LintRules(
@@ -289,11 +301,22 @@ package struct RunbookCompiler {
                 self.report(.reservedName(selection.name.value, at: selection.name.span))
             }
         }
-        for name in self.environment.steps.ownNames {
+        for name in self.syntax.definitions.map(\.name) {
+            if TypeEnvironment.reservedNames.contains(name.value) {
+                self.report(.reservedName(name.value, at: name.span))
+            } else if let selection = roots[name.value] {
+                self.report(.hiddenName(name.value, at: name.span, first: selection))
+            }
+            roots[name.value] = roots[name.value] ?? name.span
+        }
+        let defined = Set(self.syntax.definitions.map(\.name.value))
+        let ofTriggers = self.syntax.triggers.compactMap(\.forEach?.name).filter { defined.contains($0.value) }
+        for name in self.environment.steps.ownNames + ofTriggers {
             if TypeEnvironment.reservedNames.contains(name.value) {
                 self.report(.reservedName(name.value, at: name.span))
             } else if let earlier = roots[name.value] {
-                self.report(.hiddenName(name.value, at: name.span, first: earlier))
+                let kind = defined.contains(name.value) ? "named expression" : "selection"
+                self.report(.hiddenName(name.value, of: kind, at: name.span, first: earlier))
             }
         }
     }
@@ -341,7 +364,8 @@ package struct RunbookCompiler {
         let (found, problems) = cel.check(in: scope.environment(for: cel), expecting: type)
         self.checkSecrets(cel, problems) { syntax.span(of: $0) }
         for problem in problems where !Self.isFollowUpError(problem, among: problems) {
-            let diagnostic = Diagnostic.badExpression(problem, at: syntax.span(of: problem.range))
+            var diagnostic = Diagnostic.badExpression(problem, at: syntax.span(of: problem.range))
+            diagnostic.notes += syntax.notes(for: problem.range)
             self.report(syntax.isQuotedWord(problem) ? diagnostic.meaningText(syntax.text) : diagnostic)
         }
         if problems.isEmpty {
@@ -383,9 +407,10 @@ package struct RunbookCompiler {
                 self.checkWords(expression, scope, span)
             }
             for problem in problems {
-                self.report(
-                    .badExpression(problem, at: syntax.span(of: problem.shifted(by: interpolation.offset).range))
-                )
+                let range = problem.shifted(by: interpolation.offset).range
+                var diagnostic = Diagnostic.badExpression(problem, at: syntax.span(of: range))
+                diagnostic.notes += syntax.notes(for: range)
+                self.report(diagnostic)
             }
         }
         return Template(cel, place: Place(syntax.span))

@@ -59,6 +59,11 @@ struct FactReads {
             self.locals.append((binding.name, self.sources(of: binding.value)))
             defer { self.locals.removeLast() }
             return self.sources(of: binding.body)
+        case .call(let call) where HostFunctions.observing.contains(call.name):
+            for argument in call.arguments {
+                self.read.formUnion(self.sources(of: argument))
+            }
+            return []
         case .literal, .path, .invalid: return []
         case .index, .optionalIndex, .optionalElement, .list, .map, .not, .negate, .binary, .all, .any, .conditional,
             .call:

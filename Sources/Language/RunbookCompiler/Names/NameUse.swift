@@ -40,6 +40,23 @@ extension RunbookCompiler {
     }
 }
 
+extension RunbookCompiler {
+    /// Warns about named expressions that nothing uses, because their types are checked only where they are used.
+    mutating func warnOfUnusedDefinitions() {
+        for definition in self.syntax.definitions where !definition.isUsed {
+            self.report(
+                Diagnostic(
+                    code: Diagnostic.Code(276),
+                    severity: .warning,
+                    message: "the expression '\(definition.name.value)' is never used",
+                    span: definition.name.span,
+                    help: "use it by its name, or remove it"
+                )
+            )
+        }
+    }
+}
+
 extension Diagnostic {
     /// A `what` that no expression reads as `whats.NAME`.
     static func unread(_ what: String, _ name: Spanned<String>, _ code: Code) -> Self {

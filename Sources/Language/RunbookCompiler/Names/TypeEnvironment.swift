@@ -281,6 +281,17 @@ struct TypeScope {
         expression.freeNames.filter { name in self.variables[name].map(Self.mayHoldNodes) ?? false }
     }
 
+    /// Whether the expression yields a single node.
+    func isOneNode(_ expression: CELExpression) -> Bool {
+        let type: CELType? =
+            switch expression.root.kind {
+            case .global(let name): self.variables[name]
+            case .list, .macro: nil
+            default: expression.check(in: self.environment(for: expression)).0
+            }
+        return if case .record(let record)? = type { record.name == ResultTypes.node.name } else { false }
+    }
+
     private static func mayHoldNodes(_ type: CELType) -> Bool {
         switch type {
         case .record(let record): record.name == ResultTypes.node.name

@@ -117,7 +117,7 @@ struct EvidenceRules {
                 Code(432),
                 "'\(act.step.name.value)' \(effect.rawValue) a broker without checking that ZooKeeper has a quorum",
                 at: act.step.name.span,
-                help: "add require: size(\(ensemble).filter(n, n.serving)) >= quorum(\(ensemble))"
+                help: "add require: has_quorum(\(ensemble))"
             )
         ]
     }

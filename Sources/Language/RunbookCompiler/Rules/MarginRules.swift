@@ -68,6 +68,14 @@ enum MarginRules {
             isChosen: Bool = false
         ) {
             switch node.kind {
+            case .global where node.isLoopVariable(in: region):
+                // The loop variable stands for all elements, unless the loop restarts them.
+                guard !region.startsAgain, !isChosen, let elements = region.loop?.syntax.elements?.cel?.root,
+                    !elements.isLoopVariable(in: region)
+                else {
+                    return nil
+                }
+                self.init(elements, in: region, members, rules)
             case .global(let name) where members.contains(name): self = .all(of: name)
             case .global(let name):
                 let selection = rules.syntax.selections.first { $0.name.value == name }
@@ -76,17 +84,9 @@ enum MarginRules {
                 }
                 self = .nodes(nodes)
             case .macro(let macro) where macro.name == .sortBy: self.init(macro.target, in: region, members, rules)
-            case .list(let nodes):
-                // The loop variable stands for all elements, unless the loop restarts them.
-                if let loop = region.loop, nodes.count == 1, case .global(loop.syntax.name?.value ?? "") = nodes[0].kind
-                {
-                    guard !region.startsAgain, !isChosen, let elements = loop.syntax.elements?.cel?.root else {
-                        return nil
-                    }
-                    self.init(elements, in: region, members, rules)
-                } else {
-                    self = .nodes(nodes.map(\.outline))
-                }
+            case .list(let nodes) where nodes.count == 1 && nodes[0].isLoopVariable(in: region):
+                self.init(nodes[0], in: region, members, rules, isChosen: isChosen)
+            case .list(let nodes): self = .nodes(nodes.map(\.outline))
             default: return nil
             }
         }
@@ -135,6 +135,9 @@ extension CELExpression {
         else {
             return false
         }
+        if case .call(let call) = self.root.kind, call.name == "has_quorum" {
+            return false
+        }
         guard case .binary(.greaterOrEqual, let left, let right) = self.root.kind, case .call(let count) = left.kind,
             case .call(let needed) = right.kind
         else {
@@ -178,5 +181,11 @@ extension Diagnostic {
                 "start each member and wait until it is serving before you stop the next, or 'require' that "
                 + "more than a quorum is serving ('>', not '>=')"
         )
+    }
+}
+
+extension CELNode {
+    fileprivate func isLoopVariable(in region: RuleRegion) -> Bool {
+        if case .global(let name) = self.kind { name == region.loop?.syntax.name?.value } else { false }
     }
 }

@@ -136,7 +136,7 @@ enum QuorumRules {
     /// Warns about waiting for a quorum with only one successful probe, because it may be gone at the next.
     private static func seenOnce(_ step: StepSyntax) -> [Diagnostic] {
         guard case .wait(let wait) = step.verb, wait.consecutive?.value ?? 1 < 2, let until = wait.until,
-            let text = until.cel?.text, text.holds(">= quorum(") || text.holds("> quorum(")
+            let text = until.cel?.text, text.holds("has_quorum(") || text.holds(">= quorum(") || text.holds("> quorum(")
         else {
             return []
         }
@@ -185,7 +185,7 @@ extension RuleRegion.Action {
         if selections.contains(targets) {
             return targets
         }
-        guard let loop = region.loop, targets == "[\(loop.syntax.name?.value ?? "")]",
+        guard let loop = region.loop, let name = loop.syntax.name?.value, targets == name || targets == "[\(name)]",
             let elements = loop.syntax.elements?.cel?.text, selections.contains(elements), self.step.when == nil
         else {
             return nil

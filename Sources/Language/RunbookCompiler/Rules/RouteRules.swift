@@ -67,7 +67,7 @@ enum RouteRules {
                 Code(466),
                 "'\(act.step.name.value)' acts on the whole list in every iteration",
                 at: targets.span,
-                help: "write targets: \"[\(name)]\""
+                help: "write targets: \(name)"
             )
         }
     }

@@ -151,7 +151,9 @@ enum TimeRules {
 
     /// Warns about a wait that can fail without any notification or cleanup.
     private static func unhandledWaitFailure(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
-        guard rules.syntax.onFailure == nil, rules.syntax.finally == nil, !region.isHandled else {
+        guard rules.syntax.reportTo.isEmpty, rules.syntax.onFailure == nil, rules.syntax.finally == nil,
+            !region.isHandled
+        else {
             return []
         }
         let firstAct = region.acts.first { $0.effect.isMutating }?.index ?? .max
@@ -166,7 +168,7 @@ enum TimeRules {
                 "if '\(step.name.value)' times out, the run ends \(isHalfWay ? "halfway and " : "")without a "
                     + "notification",
                 at: step.name.span,
-                help: "add 'if_failed', or 'on_failure' to the runbook"
+                help: "add 'report_to: [CHANNEL]' or 'on_failure' to the runbook, or 'if_failed' to the step"
             )
         }
     }

@@ -16,7 +16,7 @@ extension FileFormat {
 
 /// The keys of a runbook outside its steps.
 extension KeyTable {
-    static let runbook = KeyTable("runbook", headerKeys + bodyKeys)
+    static let runbook = KeyTable("runbook", headerKeys + bodyKeys + defaultRoutes(of: "runbook"))
 
     private static let headerKeys: [Key] = [
         Key(
@@ -43,6 +43,11 @@ extension KeyTable {
             .map(.table(.selection), keys: .runbookIdentifier),
             "Named selections of nodes. In expressions, each name is a list of nodes."
         ),
+        Key(
+            "define",
+            .map(.expression, keys: .runbookIdentifier),
+            "Named expressions. Each is evaluated where its name is used."
+        ),
         Key("triggers", .list(.table(.trigger)), "Events that start the runbook automatically."),
         Key(
             "autonomy",
@@ -67,6 +72,11 @@ extension KeyTable {
         ),
         Key("assume", .table(.assume), "The bounds of 'selfheal verify'. Its options override them."),
         Key("properties", .list(.table(.property)), "Invariants that 'selfheal verify' checks for every possible run."),
+        Key(
+            "report_to",
+            ValueType.texts.with(["minItems": 1]),
+            "The channels that receive the run's ending once, unless it is not_needed."
+        ),
         Key("steps", .steps, required: true, "The steps. They run in order unless a step names the next one."),
         Key(
             "on_failure",

@@ -12,7 +12,9 @@ extension ValueType {
     static let stepName = ValueType.string(matching: namePattern, label: "step id").named("step_name")
     static let selectionName = ValueType.string(matching: namePattern, label: "selection").named("selection_name")
     static let expression = ValueType.text.named("expression", label: "expression")
-    static let steps = ValueType.nonEmptyList(.table(.step)).named("steps")
+    static let steps = ValueType.nonEmptyList(.either(.table(.step), .table(.group))).named("steps")
+    /// `escalate`, `fail`, `continue` or a step's id, an escalation with a reason, or a list of steps.
+    static let route = ValueType.either(.stepName, .table(.escalation), .steps)
 
     static let duration: ValueType = {
         let units = ["w", "d", "h", "m", "s", "ms"].map { #"([0-9]+(\.[0-9]+)?\#($0))?"# }.joined()

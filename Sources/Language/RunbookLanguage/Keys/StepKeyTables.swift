@@ -10,15 +10,79 @@ extension KeyTable {
     static let step: KeyTable = KeyTable(
         "step",
         including: [.stepOptions],
-        [Key("id", .runbookIdentifier, required: true, "The step's name, unique in the runbook.")] + verbs + flowKeys,
+        [
+            Key(
+                "id",
+                .runbookIdentifier,
+                "The step's name, unique in the runbook. It is needed only to refer to the step."
+            )
+        ] + verbs + branchKeys + flowKeys,
         rules: [
             .exactlyOne(of: verbs.map(\.name)), .key("wait", needs: "timeout"), .key("for_each", needs: "steps"),
-            .key("steps", needs: "for_each"),
+            .key("steps", needs: "for_each"), .key("if", needs: "then"), .key("then", needs: "if"),
         ]
     )
 
-    /// A step without `for_each`, which has no `steps`.
-    static let singleStep: KeyTable = step.filter { $0 != "steps" }
+    /// Returns the keys that the parser reads beside a verb, or in a step without one.
+    ///
+    /// The compiler reports the other keys that have no effect, with a reason for each.
+    static func step(withVerb verb: String?) -> KeyTable {
+        switch verb {
+        case "for_each": self.loopStep
+        case "if": self.ifStep
+        case "ensure": self.ensureStep
+        case nil: self.verblessStep
+        default: self.singleStep
+        }
+    }
+
+    private static let loopStep = step.filter { $0 != "if" && !StepKeys.branching.contains($0) }
+    private static let singleStep = loopStep.filter { $0 != "steps" }
+    private static let verblessStep = step.filter { $0 != "steps" }
+    private static let ifStep = step.filter { !StepKeys.withoutEffect(beside: "if").contains($0) }
+    private static let ensureStep = step.filter { $0 != "if" && !StepKeys.withoutEffect(beside: "ensure").contains($0) }
+
+    static let group: KeyTable = KeyTable(
+        "group",
+        [
+            Key("title", .text, required: true, "The name of the phase, for operators."),
+            Key("steps", .steps, required: true, "The steps of the phase."),
+        ] + defaultRoutes(of: "group")
+    )
+
+    /// The routes that a group or the runbook gives to its steps.
+    static func defaultRoutes(of owner: String) -> [Key] {
+        [
+            Key(
+                "if_failed",
+                .route,
+                "The route of each step of the \(owner) that does not succeed and has no 'if_failed'."
+            ),
+            Key("if_unknown", .route, "The route of each 'if' and 'ensure' of the \(owner) that has no 'if_unknown'."),
+        ]
+    }
+
+    static let escalation = KeyTable(
+        "escalation",
+        [
+            Key("escalate", .text, required: true, "Ends the run as escalated, with this reason."),
+            Key(
+                "severity",
+                .word(of: Severity.self),
+                "The severity of the report to 'report_to'. Defaults to critical."
+            ),
+        ]
+    )
+
+    private static let branchKeys: [Key] = [
+        Key("then", .steps, "The steps that run if the condition of 'if' is true."),
+        Key(
+            "else",
+            .either(.steps, .text, .table(.escalation)),
+            "For a false condition: the steps of an 'if', or the reason with which an 'ensure' escalates."
+        ),
+        Key("if_unknown", .route, "The route if the condition of 'if' or 'ensure' is unknown. Defaults to escalate."),
+    ]
 
     /// The verbs, in the order in which messages list them.
     static let verbs: [Key] = [
@@ -29,6 +93,12 @@ extension KeyTable {
         Key("approve", .table(.approve), "Waits until enough approvers agree."),
         Key("confirm", .table(.confirm), "Waits until an operator has done a manual step. It is not an approval."),
         Key("notify", .table(.notify), "Sends a message to channels."),
+        Key("ensure", .expression, "Ends the run as escalated unless the condition is true."),
+        Key(
+            "if",
+            .expression,
+            "Runs the steps under 'then' if the condition is true, and those under 'else' if it is false."
+        ),
         Key(
             "choose",
             ValueType.nonEmptyList(.table(.branch)).with(["contains": ["required": ["otherwise"]]]),
@@ -54,7 +124,7 @@ extension KeyTable {
 
     static let cleanupVerbs: [Key] = verbs.filter { ["run", "request"].contains($0.name) }
 
-    private static let failureRoute = ValueType.either(.stepName, .table(.askRoute))
+    private static let failureRoute = ValueType.either(.stepName, .table(.askRoute), .table(.escalation), .steps)
 
     private static let flowKeys: [Key] = [
         Key("steps", .steps, "The body of 'for_each'. Outside the loop, 'steps.ID.items' is the list of iterations."),
@@ -87,15 +157,15 @@ extension KeyTable {
         Key(
             "if_failed",
             failureRoute,
-            "The next step, or a question, after any unsuccessful outcome that has no route of its own."
+            "The route after any unsuccessful outcome that has none of its own: escalate, fail, continue, a step's id, a list of steps, or a question."
         ),
-        Key("if_timed_out", failureRoute, "The next step, or a question, after a timeout."),
+        Key("if_timed_out", failureRoute, "The route after a timeout."),
         Key(
             "if_refused",
             failureRoute,
-            "The next step, or a question, after a refusal by 'require', a limit or an approver."
+            "The route after a refusal by 'require', a limit or an approver."
         ),
-        Key("if_in_doubt", .stepName, "The next step if it is unknown whether the action happened."),
+        Key("if_in_doubt", .route, "The route if it is unknown whether the action happened."),
     ]
 
     /// The keys that a step, an undo and a cleanup have in common.

@@ -13,7 +13,7 @@ extension KeyTable {
             Key(
                 "targets",
                 .expression,
-                "A selection, or an expression that gives nodes. An empty list is always refused."
+                "A selection, or an expression that gives a node or a list of nodes. An empty list is always refused."
             ),
             Key(
                 "expect_targets",
@@ -249,7 +249,12 @@ extension KeyTable {
                 required: true,
                 "The outcome of the run."
             ),
-            Key("message", .text, "The reason for the outcome."),
+            Key("message", .text, "The reason for the outcome, which is also the text of the report to 'report_to'."),
+            Key(
+                "severity",
+                .word(of: Severity.self),
+                "The severity of the report. Defaults to info for succeeded, critical for failed and escalated, and no report for not_needed."
+            ),
         ]
     )
 

@@ -49,10 +49,10 @@ final class ExpressionCache {
 extension DiagnosticSink {
     /// Parses an expression, or returns the cached result.
     func parseExpression(_ text: String) -> (CELExpression?, [CELProblem]) {
-        (self.memory as? ExpressionCache)?.expression(text) ?? CELExpression.parse(text)
+        self.runbook?.expressions.expression(text) ?? CELExpression.parse(text)
     }
 
     func parseTemplate(_ text: String) -> (CELTemplate?, [CELProblem]) {
-        (self.memory as? ExpressionCache)?.template(text) ?? CELTemplate.parse(text)
+        self.runbook?.expressions.template(text) ?? CELTemplate.parse(text)
     }
 }

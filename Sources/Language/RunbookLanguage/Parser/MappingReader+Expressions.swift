@@ -81,7 +81,8 @@ extension MappingReader {
             return nil
         }
         self.report(problems, in: scalar)
-        return ExpressionSyntax(scalar: scalar, cel: cel)
+        let syntax = ExpressionSyntax(scalar: scalar, cel: cel)
+        return self.sink.runbook?.definitions.expanded(syntax, self.sink) ?? syntax
     }
 
     /// Reports the problems of an expression or template.
@@ -142,7 +143,8 @@ extension MappingReader {
         }
         let (cel, problems) = self.sink.parseTemplate(scalar.text)
         self.report(problems, in: scalar)
-        return TemplateSyntax(scalar: scalar, cel: cel)
+        let syntax = TemplateSyntax(scalar: scalar, cel: cel)
+        return self.sink.runbook?.definitions.expanded(syntax, self.sink) ?? syntax
     }
 
     /// A list of texts; a single one is a list of one.

@@ -3,6 +3,7 @@
 
 import CELExpressions
 import KeyTables
+import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -11,67 +12,81 @@ extension RunbookParser {
     /// The verbs of the language, in the order the documentation has them.
     static let verbs = KeyTable.verbs.map(\.name)
 
+    /// Parses a list that is a region of its own, such as the body of a loop.
     func steps(_ node: YAMLNode, of what: String, under key: String) -> [StepSyntax] {
+        self.layOut(self.blocks(node, of: what, under: key))
+    }
+
+    func blocks(_ node: YAMLNode, of what: String, under key: String) -> [Block] {
         guard case .sequence(let elements) = node.kind else {
-            let help = "begin each step with '- id: NAME'"
-            self.sink.report(.wrongShape("'\(key)'", needed: "a list of steps", found: node, help: help))
+            self.sink.report(.wrongShape("'\(key)'", needed: "a list of steps", found: node, help: Self.stepHelp))
             return []
         }
         if elements.isEmpty {
             self.sink.report(.noSteps(in: what, at: node.span))
         }
-        // Reserve capacity, because steps are large and reallocation would move all of them.
-        var steps: [StepSyntax] = []
-        steps.reserveCapacity(elements.count)
-        for element in elements {
-            if let step = self.step(element) {
-                steps.append(step)
-            }
-        }
-        return steps
+        return elements.compactMap { Self.isGroup($0) ? self.group($0) : self.step($0).map { .step($0) } }
     }
 
-    private func step(_ node: YAMLNode) -> StepSyntax? {
-        let help = "begin each step with '- id: NAME'"
-        let table: KeyTable = node["for_each"] == nil ? .singleStep : .step
-        guard var reader = MappingReader(node, what: "a step", keys: table, sink: self.sink, help: help) else {
+    private static let stepHelp = "begin each step with '- ' and a verb, such as '- probe:'"
+
+    private func step(_ node: YAMLNode) -> Block.Step? {
+        let written = node.mapping?.map(\.key).filter { Self.verbs.contains($0.text) } ?? []
+        // Beside another verb, `if` is a mistake for `when`.
+        let word = written.first { $0.text != "if" } ?? written.first
+        let table = KeyTable.step(withVerb: word?.text)
+        guard var reader = MappingReader(node, what: "a step", keys: table, sink: self.sink, help: Self.stepHelp) else {
             return nil
         }
-        let name = reader.requiredText("id", because: "give the step a name: 'id: look'")
-        if let name {
+        var step = Block.Step(name: Spanned("", at: node.span), span: node.span)
+        if let name = reader.text("id") {
             self.checkName(name, what: "step")
-            reader.kind = "step"
-            reader.name = name.value
+            (reader.kind, reader.name, step.name) = ("step", name.value, name)
+        } else {
+            let name = self.sink.runbook?.names.name(of: node, verb: word?.text ?? "step") ?? ""
+            step.name = Spanned(name, at: node["title"]?.span ?? word?.span ?? node.span)
+            step.own.origin = .unnamed
         }
-        var verb = self.verb(&reader, among: Self.verbs)
-        if case .call? = verb?.value, let name, ["undo", "on_failure", "finally"].contains(name.value) {
+        step.verb = self.verb(&reader, among: word == nil || word?.text == "if" ? Self.verbs : Self.verbsBesidesIf)
+        step.own.maxVisits = reader.int("max_visits")
+        if word?.text == "if" || word?.text == "ensure" {
+            step.keys.title = reader.plainText("title")
+            self.readBranches(of: &step, isGuard: word?.text == "ensure", &reader)
+        } else {
+            self.readKeys(of: &step, &reader)
+        }
+        step.own.unknownKeyValues = reader.unknownKeyValues
+        // If the verb is unknown, all its keys would be too, so report only the verb.
+        reader.finish(reportingUnknownKeys: step.verb != nil)
+        return step
+    }
+
+    private static let verbsBesidesIf = Self.verbs.filter { $0 != "if" }
+
+    private func readKeys(of step: inout Block.Step, _ reader: inout MappingReader) {
+        let name = step.name
+        if case .call? = step.verb?.value, ["undo", "on_failure", "finally"].contains(name.value) {
             self.sink.report(.reservedCallName(name.value, at: name.span))
         }
-        let keys = self.commonKeys(from: &reader)
-        if keys.hasTimeout, let given = verb, case .approve(var approve) = given.value {
+        step.keys = self.commonKeys(from: &reader)
+        if step.keys.hasTimeout, let given = step.verb, case .approve(var approve) = given.value {
             // Report the misplaced timeout only once.
             approve.isTimeoutMisspelt = true
-            verb = Spanned(.approve(approve), at: given.span)
+            step.verb = Spanned(.approve(approve), at: given.span)
         }
-        var own = StepSyntax.OwnKeys()
-        own.maxVisits = reader.int("max_visits")
-        own.outputs = self.outputs(&reader)
-        own.maxOutput = self.maxOutput(&reader)
-        own.next = reader.text("next")
-        own.isTimeoutMisspelt = verb != nil && !keys.hasTimeout && reader.hasMisspelling(of: ["timeout"])
-        (own.routes, own.asks) = self.routes(&reader)
+        step.own.outputs = self.outputs(&reader)
+        step.own.maxOutput = self.maxOutput(&reader)
+        step.own.next = reader.text("next")
+        step.own.isTimeoutMisspelt = step.verb != nil && !step.keys.hasTimeout && reader.hasMisspelling(of: ["timeout"])
+        self.readRoutes(of: &step, &reader)
         if let cleanup = reader.pair("cleanup") {
-            own.cleanup = [self.cleanup(cleanup.value, of: name)].compactMap { $0 }
-            own.cleanupKey = cleanup.key.span
+            step.own.cleanup = [self.cleanup(cleanup.value, of: name)].compactMap { $0 }
+            step.own.cleanupKey = cleanup.key.span
         }
         if let undo = reader.pair("undo") {
-            own.undo = [self.undo(undo.value, of: name)].compactMap { $0 }
-            own.undoKey = undo.key.span
+            step.own.undo = [self.undo(undo.value, of: name)].compactMap { $0 }
+            step.own.undoKey = undo.key.span
         }
-        own.unknownKeyValues = reader.unknownKeyValues
-        // If the verb is unknown, all its keys would be too, so report only the verb.
-        reader.finish(reportingUnknownKeys: verb != nil)
-        return StepSyntax(name: name ?? Spanned("", at: node.span), span: node.span, verb: verb, keys: keys, own: own)
     }
 
     /// The keys that a step and an undo have in common.
@@ -87,19 +102,21 @@ extension RunbookParser {
         return keys
     }
 
-    private func routes(_ reader: inout MappingReader) -> ([RouteSyntax], [AskSyntax]) {
-        var (routes, asks): ([RouteSyntax], [AskSyntax]) = ([], [])
+    private func readRoutes(of step: inout Block.Step, _ reader: inout MappingReader) {
         for (key, outcome) in Self.routeKeys {
             guard let pair = reader.pair(key) else {
                 continue
             }
-            if case .mapping = pair.value.kind {
-                asks += [self.ask(pair, after: outcome)].compactMap { $0 }
-            } else if let step = reader.text(pair.value, key) {
-                routes.append(RouteSyntax(outcome: outcome, key: pair.key.span, step: step))
+            let keys = pair.value.mapping?.map(\.key.text)
+            if let keys,
+                !keys.contains(where: { $0 == "escalate" || DidYouMean.suggestion(for: $0, among: ["escalate"]) != nil }
+                )
+            {
+                step.own.asks += [self.ask(pair, after: outcome)].compactMap { $0 }
+            } else if let route = self.route(pair, of: step.name.value, reader) {
+                step.routes.append((outcome, route))
             }
         }
-        return (routes, asks)
     }
 
     private func ask(_ route: YAMLPair, after outcome: Outcome) -> AskSyntax? {

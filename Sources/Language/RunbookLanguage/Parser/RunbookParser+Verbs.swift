@@ -3,6 +3,7 @@
 
 import CELExpressions
 import KeyTables
+import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -58,6 +59,10 @@ extension RunbookParser {
         case "pause": return self.pause(body, step).map { .pause($0) }
         case "set": return self.set(body).map { .set($0) }
         case "choose": return self.choose(body).map { .choose($0) }
+        case "if", "ensure":
+            // The layout adds the destinations.
+            let branch = ChooseSyntax.Branch(when: step.expression(body, word), next: nil)
+            return .choose(ChooseSyntax(form: ChooseAction.Form(rawValue: word), branches: [branch], span: body.span))
         default: break
         }
         let pause = word == "wait" ? body.spannedText.flatMap { Milliseconds(text: $0.value) } : nil
@@ -113,7 +118,9 @@ extension RunbookParser {
                 .flatMap { reader.text($0, "outcome") }
             // Only an operator can cancel a run, so no step can finish with that outcome.
             let outcome: Spanned<RunOutcome>? = text.flatMap { reader.word($0, "outcome", besides: [.cancelled]) }
-            return .finish(FinishSyntax(outcome: outcome, message: reader.template("message")))
+            return .finish(
+                FinishSyntax(outcome: outcome, message: reader.template("message"), severity: reader.word("severity"))
+            )
         }
     }
 
@@ -133,10 +140,15 @@ extension RunbookParser {
         reader.take(key).flatMap { $0.sequence?.isEmpty ?? false ? $0.span : nil }
     }
 
-    /// Reports an empty list of users, which would otherwise admit every operator.
-    func rejectEmptyList(_ key: String, _ reader: inout MappingReader, help: String) {
+    /// Reports an empty list, such as one of users, which would otherwise admit every operator.
+    func rejectEmptyList(
+        _ key: String,
+        _ reader: inout MappingReader,
+        needed: String = "at least one role or person",
+        help: String
+    ) {
         if let node = reader.take(key), node.sequence?.isEmpty ?? false {
-            self.sink.report(.wrongShape("'\(key)'", needed: "at least one role or person", found: node, help: help))
+            self.sink.report(.wrongShape("'\(key)'", needed: needed, found: node, help: help))
         }
     }
 

@@ -46,7 +46,7 @@ package struct RunbookParser {
     private static func parseAsWritten(
         _ root: YAMLNode
     ) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic], known: [SourceSpan: KeyTable]) {
-        let sink = DiagnosticSink(memory: ExpressionCache())
+        let sink = DiagnosticSink(memory: RunbookMemory(of: root))
         let syntax = RunbookParser(sink: sink).runbook(root)
         return (syntax, sink.diagnostics, sink.tables)
     }
@@ -61,6 +61,7 @@ package struct RunbookParser {
             self.sink.report(.badName(name.value, what: "runbook", at: name.span))
         }
         var syntax = RunbookSyntax(name: name ?? Spanned("unnamed", at: root.span))
+        self.define(&reader)
         syntax.title = reader.plainText("title")
         syntax.severity = reader.word("severity")
         syntax.owner = reader.plainText("owner")
@@ -80,12 +81,31 @@ package struct RunbookParser {
         syntax.properties = reader.elements("properties", "a list of properties")?.compactMap(self.property) ?? []
         syntax.assumptions = reader.take("assume").flatMap(self.assumptions)
         if let steps = reader.require("steps", because: "list the runbook's steps under 'steps:'") {
-            syntax.steps = self.steps(steps, of: "the runbook", under: "steps")
+            let blocks = self.blocks(steps, of: "the runbook", under: "steps")
+            let defaults = self.defaults(&reader, of: nil)
+            syntax.steps = self.layOut(blocks, defaults)
         }
+        syntax.reportTo = (reader.texts("report_to") ?? []).compactMap { reader.plain($0, "report_to") }
+        self.rejectEmptyList(
+            "report_to",
+            &reader,
+            needed: "at least one channel",
+            help: "name a channel, or remove 'report_to'"
+        )
         syntax.onFailure = reader.take("on_failure").flatMap(self.onFailure)
         syntax.finally = reader.take("finally").map { self.steps($0, of: "'finally'", under: "finally") }
+        syntax.definitions = self.sink.runbook?.definitions.syntax ?? []
         reader.finish()
         return syntax
+    }
+
+    /// Reads `define`, before any expression that may use it.
+    private func define(_ reader: inout MappingReader) {
+        let entries = (reader.named("define", "a mapping of names to expressions") ?? []).map { name, node in
+            self.checkName(name, what: "expression")
+            return (name: name, value: reader.expression(node, name.value))
+        }
+        self.sink.runbook?.definitions.add(entries, self.sink)
     }
 
     // MARK: Parameters, settings, selections, triggers, locks

@@ -7,11 +7,23 @@ package enum StepKeys {
     ///
     /// The compiler rejects them, and editors do not offer them.
     package static func withoutEffect(beside verb: String) -> Set<String> {
+        Set(self.inapplicable(to: verb) + (["if", "ensure"].contains(verb) ? [] : self.branching))
+    }
+
+    /// The keys that only `if` and `ensure` have.
+    static let branching = ["then", "else", "if_unknown"]
+
+    private static func inapplicable(to verb: String) -> [String] {
         switch verb {
         case "run", "request": ["steps"]
         case "probe", "wait": ["steps", "require", "retry", "verify", "undo", "cleanup"]
         case "call": ["steps", "require", "retry", "verify", "timeout", "outputs", "max_output"]
         case "for_each": ["require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output"]
+        case "if", "ensure":
+            [
+                "steps", "when", "require", "retry", "verify", "timeout", "deadline", "undo", "cleanup", "next",
+                "outputs", "max_output", "if_failed", "if_timed_out", "if_refused", "if_in_doubt",
+            ] + (verb == "ensure" ? ["then"] : [])
         case "choose", "finish":
             ["steps", "require", "retry", "verify", "timeout", "undo", "cleanup", "next", "outputs", "max_output"]
         default: ["steps", "require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output"]

@@ -1,10 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import CELExpressions
+import CELExpressions
+package import RunPlan
 package import RunVocabulary
 package import RunbookSource
-package import RunbookYAML
+import RunbookYAML
 
 /// The syntax tree of a runbook, with a valid structure and a source position for every value.
 ///
@@ -30,6 +31,9 @@ package struct RunbookSyntax: Sendable {
     package var locks: [LockSyntax] = []
     package var properties: [PropertySyntax] = []
     package var assumptions: AssumptionsSyntax?
+    /// The named expressions, which are already expanded wherever they are used.
+    package var definitions: [DefinitionSyntax] = []
+    package var reportTo: [Spanned<String>] = []
     package var steps: [StepSyntax] = []
     package var onFailure: FailureSyntax?
     package var finally: [StepSyntax]?
@@ -166,68 +170,18 @@ package struct AssumptionsSyntax: Sendable {
     package var quorums: [Spanned<String>]?
 }
 
-/// An expression with its YAML scalar, which maps its offsets to file positions.
-///
-/// Like ``TemplateSyntax``, it is a class so that the many absent expressions take little space.
-package final class ExpressionSyntax: Sendable {
-    package let scalar: YAMLScalar
-    /// `nil` if it could not be parsed, which has been reported.
-    package let cel: CELExpression?
-
-    init(scalar: YAMLScalar, cel: CELExpression?) {
-        self.scalar = scalar
-        self.cel = cel
-    }
-
-    /// The source text, even if it is invalid.
-    package var text: String {
-        self.scalar.text
-    }
-
-    package var span: SourceSpan {
-        self.scalar.span
-    }
-
-    /// Whether the YAML scalar is quoted.
-    package var isQuoted: Bool {
-        [.singleQuoted, .doubleQuoted].contains(self.scalar.style)
-    }
-
-    package func span(of range: Range<Int>) -> SourceSpan {
-        self.scalar.span(ofUTF8Range: range)
-    }
-}
-
-/// A text with `${{ … }}` expressions, with its YAML scalar.
-package final class TemplateSyntax: Sendable {
-    package let scalar: YAMLScalar
-    package let cel: CELTemplate?
-
-    init(scalar: YAMLScalar, cel: CELTemplate?) {
-        self.scalar = scalar
-        self.cel = cel
-    }
-
-    /// The source text, including its `${{ … }}` expressions.
-    package var text: String {
-        self.scalar.text
-    }
-
-    package var span: SourceSpan {
-        self.scalar.span
-    }
-
-    package func span(of range: Range<Int>) -> SourceSpan {
-        self.scalar.span(ofUTF8Range: range)
-    }
-}
-
-/// The syntax of one step.
+/// The syntax of one step, in a list in which branches and groups have become jumps.
 ///
 /// It is a class because steps are large and are passed around often.
 package final class StepSyntax: Sendable {
-    /// Empty when the step has none, which has been reported.
+    /// The `id`, or a generated name at the position of the title or the verb.
     package let name: Spanned<String>
+    /// `nil` for a step with an `id`.
+    package let origin: PlanState.Origin?
+    /// The titles of the groups around it in its own list, outermost first.
+    package let phases: [String]
+    /// The step that follows by default, if branches or routes with steps lie between the two.
+    package let following: Spanned<String>?
     package let span: SourceSpan
     package let title: Spanned<String>?
     package let when: ExpressionSyntax?
@@ -274,6 +228,9 @@ package final class StepSyntax: Sendable {
         self.retry = keys.retry
         self.verify = keys.verify
         self.isTimeoutMisspelt = own.isTimeoutMisspelt
+        self.origin = own.origin
+        self.phases = own.phases
+        self.following = own.following
         self.maxVisits = own.maxVisits
         self.next = own.next
         self.routes = own.routes
@@ -303,6 +260,9 @@ package final class StepSyntax: Sendable {
 
     /// The keys that only a step has.
     struct OwnKeys {
+        var origin: PlanState.Origin?
+        var phases: [String] = []
+        var following: Spanned<String>?
         var isTimeoutMisspelt = false
         var maxVisits: Spanned<Int>?
         var next: Spanned<String>?

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunPlan
 package import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
@@ -35,7 +36,7 @@ package indirect enum VerbSyntax: Sendable {
         case .approve: "approve"
         case .confirm: "confirm"
         case .notify: "notify"
-        case .choose: "choose"
+        case .choose(let choose): choose.form?.rawValue ?? "choose"
         case .parallel: "parallel"
         case .forEach: "for_each"
         case .call: "call"
@@ -143,6 +144,8 @@ package struct ChooseSyntax: Sendable {
         package var next: Spanned<String>?
     }
 
+    /// `nil` for `choose`.
+    package var form: ChooseAction.Form?
     package var branches: [Branch]
     package var otherwise: Spanned<String>?
     package var ifUnknown: Spanned<String>?
@@ -171,4 +174,5 @@ package struct SetSyntax: Sendable {
 package struct FinishSyntax: Sendable {
     package var outcome: Spanned<RunOutcome>?
     package var message: TemplateSyntax?
+    package var severity: Spanned<Severity>?
 }

@@ -39,7 +39,13 @@ package struct Preflight {
     /// The entries in runbook order.
     package var mismatches: [PreflightProblem] {
         self.binding.plan.selections.flatMap(self.mismatches) + self.unknownClusters
-            + self.preview.steps.flatMap(self.mismatches) + self.overridingCalls
+            + self.preview.steps.flatMap(self.mismatches) + self.overridingCalls + self.unknownReportChannels
+    }
+
+    private var unknownReportChannels: [PreflightProblem] {
+        self.problems(withChannels: self.binding.plan.reportChannels).map {
+            PreflightProblem(word: $0.word, message: $0.message, help: $0.help)
+        }
     }
 
     private var overridingCalls: [PreflightProblem] {

@@ -1,0 +1,75 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// The ending that a `finish` step declares.
+struct Finish: Hashable, Sendable {
+    let outcome: RunOutcome
+    /// The step's message, which may be empty.
+    let reason: String
+    let severity: Severity?
+}
+
+extension RunContext {
+    /// Returns the notice with which a runbook reports its ending to the channels of `report_to`, or `nil` if it sends none.
+    ///
+    /// `finish` is the step that ended the runbook, if any. A failed cleanup may have changed the outcome since.
+    mutating func report(
+        _ outcome: RunOutcome,
+        after finish: Finish?,
+        to channels: [String],
+        prefix: String
+    ) -> Notice? {
+        let declared = finish?.outcome == outcome ? finish?.severity : nil
+        guard outcome != .notNeeded || declared != nil else {
+            return nil
+        }
+        var message = finish?.reason.isEmpty == false ? self.reason : self.summary(of: outcome)
+        let leftovers = self.leftovers(after: outcome)
+        if prefix.isEmpty, outcome.isEarly, !leftovers.isEmpty {
+            message += (message.last == "." ? "" : ".") + " Left behind: \(leftovers.text)."
+        }
+        return Notice(
+            id: self.nextNotice(),
+            step: StepKey("\(prefix)report_to"),
+            channels: channels,
+            severity: declared ?? (outcome == .failed || outcome == .escalated ? .critical : .info),
+            message: message
+        )
+    }
+
+    /// Describes an ending for which the runbook has no message.
+    private func summary(of outcome: RunOutcome) -> String {
+        let why = self.reason.isEmpty ? "." : ": \(self.reason)"
+        switch outcome {
+        case .succeeded: return "The runbook succeeded\(why)"
+        case .notNeeded: return "No action was needed\(why)"
+        case .cancelled: return "Stopped\(self.placeOfFailure)\(why)"
+        case .failed: return "Failed\(self.placeOfFailure)\(why)"
+        case .escalated: return "Stopped\(self.placeOfFailure)\(why)"
+        }
+    }
+
+    /// The step that failed, by its title if it has one; empty if the reason already names it.
+    private var placeOfFailure: String {
+        guard !self.failedStep.isEmpty else {
+            return ""
+        }
+        let name = StepKey(self.failedStep).stepName
+        let states = self.plan.regions.lazy.flatMap(\.states).filter { $0.step == name }
+        // A called runbook may have another step of the same name.
+        guard states.count == 1, let title = states.first?.title else {
+            return " at \(self.failedStep)"
+        }
+        return self.reason.firstRange(of: title) == nil ? " at '\(title)'" : ""
+    }
+}
+
+extension RunbookRegions {
+    /// The longest that the report of its ending takes.
+    var reportingTime: Milliseconds {
+        self.reportTo == nil ? .zero : Notice.maxDeliveryTime
+    }
+}
