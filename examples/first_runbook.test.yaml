@@ -12,7 +12,7 @@ cases:
   - case: all members are healthy
     expect:
       outcome: not_needed
-      path: [look, is_any_down, not_needed]
+      avoids: [may_i]
       commands: []
       notices: []
 
@@ -20,7 +20,7 @@ cases:
     timeline: [{ at: 1s, kill: zk3 }]
     expect:
       outcome: succeeded
-      path: [look, is_any_down, may_i, start_each, start, serves, announce, done]
+      path: [look, ..., may_i, start_each, start, serves, ...]
       commands: [{ zk3: start zookeeper }]
       notices: [{ to: oncall, says: are serving again }]
       ends_after: 2m
@@ -30,7 +30,7 @@ cases:
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     expect:
       outcome: succeeded
-      path: [..., "start_each[0]/start", "start_each[0]/serves", "start_each[1]/start", ..., done]
+      path: [..., "start_each[0]/start", "start_each[0]/serves", "start_each[1]/start", ...]
       commands: [{ zk2: start zookeeper }, { zk3: start zookeeper }]
 
   - case: nothing is done without an approval
@@ -44,7 +44,7 @@ cases:
         expect: { reason: 0 of 1 approvals, ends_after: 15m }
     expect:
       outcome: escalated
-      path: [look, is_any_down, may_i, hand_over, give_up]
+      path: [..., may_i, ...]
       commands: []
       notices: [{ severity: critical, says: No action taken }]
 
@@ -58,7 +58,7 @@ cases:
         timeline: [{ at: 1s, start: zk3 }]
     expect:
       outcome: escalated
-      path: [look, is_any_down, hand_over, give_up]
+      avoids: [may_i]
       commands: []
 
   - case: a member that does not come back fails the run
@@ -66,23 +66,23 @@ cases:
     table:
       - row: its command fails
         commands: [{ on: zk3, do: start, fails: always, says: no space left }]
-        expect: { path: [..., start, tell], reason: no space left }
+        expect: { path: [..., start], reason: no space left }
       - row: its command hangs
         commands: [{ on: zk3, do: start, hangs: always }]
-        expect: { path: [..., start, tell], reason: not done within 1m }
+        expect: { path: [..., start], reason: not done within 1m }
       - row: it has no quorum to serve with
         timeline: [{ at: 1s, kill: [zk1, zk2] }]
-        expect: { path: [..., start, serves, tell], commands: [{ zk1: start zookeeper }], reason: not within 1m }
+        expect: { path: [..., start, serves], commands: [{ zk1: start zookeeper }], reason: not within 1m }
     expect:
       outcome: failed
       commands: [{ zk3: start zookeeper }]
-      notices: [{ severity: critical, says: Failed at start_each }]
+      notices: [{ severity: critical, says: Failed at 'Start each member' }]
 
   - case: it is unknown which members are down
     timeline: [{ at: 1s, kill: zk2 }, { at: 1s, cut: zk3 }]
     expect:
       outcome: failed
-      path: [look, is_any_down, may_i, start_each, tell]
+      path: [..., may_i, start_each]
       commands: []
 
 cannot_be_walked:

@@ -9,7 +9,4 @@ steps:
   - id: slow
     run: { targets: first, command: [sleep, "20"], effect: changes, repeat: never }
     timeout: 1m
-  - id: breathe
-    pause: 5s
-  - id: done
-    finish: { outcome: succeeded }
+  - pause: 5s

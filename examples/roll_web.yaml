@@ -6,11 +6,14 @@ parameters:
 targets:
   web: { role: web }
   balancer: { role: balancer }
+report_to: [oncall]
 steps:
   - id: each
+    title: Restart each server
     for_each: { as: server, in: web }
     steps:
       - id: drain
+        title: Drain the server
         run:
           targets: balancer
           script: echo "set server web/$SERVER state drain" | socat - "UNIX-CONNECT:$SOCKET"
@@ -24,9 +27,7 @@ steps:
           # A server that has not come back stays drained, and the run says so.
           require: server.serving
       - id: restart
-        run: { targets: "[server]", service: web, do: restart }
+        title: Restart the server
+        run: { targets: server, service: web, do: restart }
         timeout: 5m
         verify: { http: { port: main, path: / }, expect: result.status == 200, every: 1s }
-on_failure:
-  - id: page
-    notify: { channels: [oncall], severity: critical, message: "The rolling restart has stopped: ${{ run.reason }}" }

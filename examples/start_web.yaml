@@ -1,14 +1,11 @@
 runbook: start_web
 targets:
   servers: { role: web }
+report_to: [oncall]
 steps:
-  - id: ask
-    approve: { from: ["role:sre"], message: "Start the stopped servers?", timeout: 15m, on_timeout: refused }
-  - id: start
+  - title: Start the stopped servers?
+    approve: { from: ["role:sre"], message: "Some web servers are down.", timeout: 15m, on_timeout: refused }
+  - title: Start nginx
     run: { targets: "servers.filter(n, n.health == 'down')", service: nginx, do: start }
     verify: { tcp: { port: 443 }, expect: result.open }
-  - id: report
-    notify: { channels: [oncall], message: The stopped servers are running again. }
-on_failure:
-  - id: page
-    notify: { channels: [oncall], severity: critical, message: "Failed: ${{ run.reason }}" }
+  - finish: { outcome: succeeded, message: The stopped servers are running again. }

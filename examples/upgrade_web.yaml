@@ -3,6 +3,7 @@ runbook: upgrade_web
 title: Upgrade the web servers, one at a time
 targets:
   servers: { role: web }
+report_to: [oncall]
 steps:
   - id: announce
     title: Announce the upgrade
@@ -13,22 +14,21 @@ steps:
       timeout: 1h
 
   - id: each
+    title: Upgrade each server
     for_each: { as: server, in: servers }
     steps:
       - id: drain
-        run: { targets: "[server]", command: [lbctl, drain], effect: changes }
+        title: Drain the server
+        run: { targets: server, command: [lbctl, drain], effect: changes }
         cleanup:
           run: { command: [lbctl, undrain], effect: changes }
           # A server that is down stays drained, and the run escalates.
           require: server.health == 'up'
       - id: upgrade
+        title: Upgrade the site
         run:
-          targets: "[server]"
+          targets: server
           command: [upgrade-site, --ticket, "${{ steps.announce.inputs.ticket }}"]
           effect: changes
         timeout: 5m
         if_failed: { ask: [role:sre], timeout: 30m }
-
-on_failure:
-  - id: tell
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }

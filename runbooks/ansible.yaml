@@ -24,6 +24,11 @@ targets:
   brokers: { role: kafka_broker }
   others: { role: ansible }
 
+define:
+  limit: "chosen.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct().join(',')"
+  recap: >-
+    regex.extractAll(steps.play.results[0].stdout, r'(?m)^\S+ +: ok=.*\d').join('\n')
+
 triggers:
   # The conditions of restart_service, with a longer delay so that a restart is tried first.
   - for_each: { as: node, in: ensemble }
@@ -51,27 +56,34 @@ properties:
   - every_path: { ends_within: 12h5m }     # the deadline, plus the time to send the notification
   - possible: { ends: succeeded }
 
+report_to: [oncall]
+if_failed: escalate
 steps:
-  - id: which_nodes
+  - title: Find the nodes
     set:
       chosen: (ensemble + controllers + brokers + others).filter(n, n.name in parameters.nodes.split(',')).distinct()
       member: ensemble.filter(n, parameters.recover && n.name == parameters.nodes)
       broker: brokers.filter(n, parameters.recover && n.name == parameters.nodes)
-  - id: which_limit
-    set:
-      limit: "chosen.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct().join(',')"
-  - id: is_it_needed
-    choose:
-      - when: size(chosen) != size(parameters.nodes.split(','))
-        next: unknown_node
-      - when: "!parameters.recover"
-        next: check_limit
-      - when: size(member + broker) == 0
-        next: cannot_recover
-      - when: (member + broker).all(n, n.serving)
-        next: not_needed                   # for example, restart_service has healed it
-      - otherwise: check_limit
-      - if_unknown: hand_over
+  - title: Every name is a node of the configuration
+    ensure: size(chosen) == size(parameters.nodes.split(','))
+    else:
+      severity: warning
+      escalate: >-
+        No playbook was run: '${{ parameters.nodes }}' must name nodes of the configuration, each once, separated by commas.
+        It can name the brokers (${{ size(brokers) }}), the controllers (${{ size(controllers) }}), the ZooKeeper members
+        (${{ size(ensemble) }}) and the nodes with the role 'ansible' (${{ size(others) }}).
+  - title: Is this a repair?
+    if: parameters.recover
+    then:
+      - title: The node is a ZooKeeper member or a broker
+        ensure: size(member + broker) > 0
+        else:
+          severity: warning
+          escalate: "No playbook was run: 'recover' needs one ZooKeeper member or one broker, not '${{ parameters.nodes }}'."
+      - title: Is the node serving again?  # for example, restart_service has healed it
+        if: (member + broker).all(n, n.serving)
+        then:
+          - finish: { outcome: not_needed, message: "${{ parameters.nodes }} is serving" }
 
   # Ansible exits with 0 if no play matches the limit, and reads a name as a group if there is one.
   - id: check_limit
@@ -98,7 +110,6 @@ steps:
         ANSIBLE_STDOUT_CALLBACK: default   # the results are read from its recap
       effect: reads
     timeout: 2m
-    if_failed: hand_over
   - id: ask_about_broker
     title: Repair a broker that is still responding?
     when: broker.exists(b, b.answered)
@@ -110,8 +121,8 @@ steps:
       timeout: 30m
       on_timeout: refused
       channels: [oncall]
-    if_refused: hand_over
   - id: play
+    title: Run the playbook
     run:
       local: true
       script: |
@@ -124,15 +135,17 @@ steps:
     require: >-
       !parameters.recover || ((member + broker).all(n, !n.serving)
       && (size(ensemble) == 0 || size(ensemble.filter(n, n.serving && !(n in member))) >= quorum(ensemble))
-      && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
+      && (size(controllers) == 0 || has_quorum(controllers))
       && (size(broker) == 0 || brokers.filter(b, !(b in broker)).all(b, b.serving)
       || (broker.all(b, !b.answered) && brokers.exists(b, b.serving))))
     timeout: parameters.timeout
-    if_failed: play_failed
-    if_refused: hand_over
-    if_in_doubt: hand_over
+    if_failed:
+      - finish: { outcome: failed, message: "${{ parameters.playbook }} failed: ${{ run.reason }}\n${{ recap }}" }
+    if_refused: escalate
+    if_in_doubt: escalate
 
   - id: member_serves
+    title: Wait until the member serves this cluster's data
     when: size(member) > 0
     wait:
       targets: member
@@ -141,57 +154,11 @@ steps:
       every: 2s
       consecutive: 3
     timeout: 5m
-    if_failed: hand_over
   - id: broker_serves
+    title: Wait until the broker serves
     when: size(broker) > 0
-    wait: { targets: broker, kafka: { ask: [metadata] }, until: result.serving, every: 5s, consecutive: 3 }
+    wait: { targets: broker, kafka: { ask: [metadata] }, until: result.serving, consecutive: 3 }
     timeout: 10m                           # after an unclean shutdown the port opens when the logs are recovered
-    if_failed: hand_over
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: info
-      message: |-
-        ${{ parameters.playbook }} succeeded on ${{ parameters.nodes }}.
-        ${{ regex.extractAll(steps.play.results[0].stdout, r'(?m)^\S+ +: ok=.*\d').join('\n') }}
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: not_needed
-    finish: { outcome: not_needed, message: "${{ parameters.nodes }} is serving" }
-
-  - id: play_failed
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: |-
-        ${{ parameters.playbook }} failed: ${{ run.reason }}
-        ${{ regex.extractAll(steps.play.results[0].stdout, r'(?m)^\S+ +: ok=.*\d').join('\n') }}
-  - id: failed
-    finish: { outcome: failed, message: "${{ run.reason }}" }
-
-  - id: unknown_node
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        No playbook was run: '${{ parameters.nodes }}' must name nodes of the configuration, each once, separated by commas.
-        It can name the brokers (${{ size(brokers) }}), the controllers (${{ size(controllers) }}), the ZooKeeper members
-        (${{ size(ensemble) }}) and the nodes with the role 'ansible' (${{ size(others) }}).
-    next: refuse
-  - id: cannot_recover
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: "No playbook was run: 'recover' needs one ZooKeeper member or one broker, not '${{ parameters.nodes }}'."
-  - id: refuse
-    finish: { outcome: escalated, message: "the parameter 'nodes' is not valid" }
-
-  - id: hand_over
-    notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }} for ${{ parameters.nodes }}: ${{ run.reason }}" }
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+  - finish:
+      outcome: succeeded
+      message: "${{ parameters.playbook }} succeeded on ${{ parameters.nodes }}.\n${{ recap }}"

@@ -61,32 +61,31 @@ cases:
     table:
       - row: it is rejected
         answers: [{ http: /api/v2/job_templates/7/launch/, from: 500ms, status: 400 }]
-        expect: { outcome: failed, notices: [{ says: Failed at launch }] }
+        expect: { outcome: failed, notices: [{ says: Failed at 'Launch the job' }] }
       - row: its response is lost
         answers: [{ http: /api/v2/job_templates/7/launch/, from: 500ms, silent: true }]
         expect: { outcome: escalated, notices: [{ says: may have been launched }] }
       - row: its response names no job
         answers: [{ http: /api/v2/job_templates/7/launch/, from: 500ms, status: 201, body: "{}" }]
-        expect: { outcome: escalated, notices: [..., { says: could not be cancelled }] }
+        expect: { outcome: escalated, notices: [{ says: could not be cancelled }, ...] }
     expect: { avoids: [follow] }
 
   - case: a job without the limit is cancelled
     outputs: { launch: { limit: "" } }
-    expect: { outcome: escalated, reason: ignored the limit, avoids: [follow], notices: [{ says: is being cancelled }] }
+    expect: { outcome: escalated, reason: ignored the limit, avoids: [follow], notices: [{ says: is being cancelled }, ...] }
 
   - case: a job that takes too long is cancelled
     parameters: { timeout: 1m }
     table:
-      - { row: AWX accepts, expect: { notices: [..., { says: is being cancelled }] } }
+      - { row: AWX accepts, expect: { notices: [{ says: is being cancelled }, ...] } }
       - row: AWX refuses
         answers: [{ http: /api/v2/jobs/42/cancel/, status: 403 }]
-        expect: { notices: [..., { says: may still be running }] }
+        expect: { notices: [{ says: may still be running }, ...] }
       - row: AWX is silent
         answers: [{ http: /api/v2/jobs/42/cancel/, silent: true }]
-        expect: { notices: [..., { says: may still be running }] }
+        expect: { notices: [{ says: may still be running }, ...] }
     expect: { outcome: failed, ends_after: 1m }
 
 cannot_be_walked:
-  - { step: are_nodes_known, on: if_unknown, because: it reads only parameters and the configuration }
   - { step: launch, on: timed_out, because: a launch without a response is in doubt }
   - { step: cancel_job, on: in_doubt, because: "it is safe to repeat, and its attempts end before its deadline unless the engine stalls" }

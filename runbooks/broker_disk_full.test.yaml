@@ -20,7 +20,7 @@ cases:
   # ── Disk usage ──
   - case: every data disk has free space
     answers: [{ ssh: has-room, from: 2s, stdout: "61 % used\n" }]
-    expect: { outcome: not_needed, path: [look, is_any_full, not_needed, quorum_for_retention, set_retention_back, over], commands: [], notices: [] }
+    expect: { outcome: not_needed, reason: every data disk has free space, commands: [], notices: [] }
 
   - case: a disk with unknown usage may be the full one
     table:
@@ -28,11 +28,11 @@ cases:
         answers: [{ ssh: has-room, on: kafka3, from: 1s, exit_status: 2 }]
       - row: the host does not respond
         answers: [{ ssh: has-room, on: kafka3, from: 1s, silent: true }]
-    expect: { outcome: escalated, path: [look, is_any_full, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over], commands: [] }
+    expect: { outcome: escalated, commands: [] }
 
   - case: an inventory without brokers
     cluster: { brokers: 0, nodes: { kafka2: { roles: mirror, service: kafka } } }
-    expect: { outcome: failed, path: [look, tell_failure, quorum_for_retention, set_retention_back, over], commands: [] }
+    expect: { outcome: failed, commands: [] }
 
   # ── The reserve file ──
   - case: the reserve is enough
@@ -40,10 +40,7 @@ cases:
     table:
       - row: the stopped broker is started
         expect:
-          path:
-            [look, is_any_full, which_are_full, what_takes_room, tell_what_is_full, give_up_reserves, give_up_reserve,
-             look_for_room, is_there_room, has_it_room, down_or_not, session_expires, start_brokers, start_broker, it_takes_connections,
-             look_at_directories, restart_brokers, all_replicas, announce, done, quorum_for_retention, set_retention_back, over]
+          path: [look, ..., what_takes_room, tell_what_is_full, give_up_reserves, give_up_reserve, look_for_room, ..., has_it_room, ..., session_expires, start_brokers, start_broker, it_takes_connections, look_at_directories, restart_brokers, all_replicas, ...]
           commands: [{ kafka2: script }, { kafka2: start kafka }]
       - row: a KRaft broker is started without a pause
         cluster: { zookeeper: 0, controllers: 3 }
@@ -51,7 +48,7 @@ cases:
       - row: the broker is still running
         timeline: [{ at: 40s, start: kafka2 }]
         expect:
-          path: [..., has_it_room, down_or_not, look_at_directories, restart_brokers, all_replicas, announce, done, quorum_for_retention, set_retention_back, over]
+          path: [..., has_it_room, ..., look_at_directories, restart_brokers, all_replicas, ...]
           commands: [{ kafka2: script }]
     expect:
       outcome: succeeded
@@ -63,7 +60,7 @@ cases:
         commands: [{ on: kafka2, step: give_up_reserve, fails: always }]
       - row: the command hangs
         commands: [{ on: kafka2, step: give_up_reserve, hangs: always }]
-    expect: { outcome: escalated, path: [..., give_up_reserve, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+    expect: { outcome: escalated, path: [..., give_up_reserve, escalate, ...] }
 
   - case: the disk usage is unknown after deleting the reserve
     parameters: { topic: orders }
@@ -72,14 +69,14 @@ cases:
         answers: [{ ssh: has-room, on: kafka2, from: 1m2s, exit_status: 2 }]
       - row: the host does not respond
         answers: [{ ssh: has-room, on: kafka2, from: 1m2s, silent: true }]
-    expect: { outcome: escalated, path: [..., look_for_room, is_there_room, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over] }
+    expect: { outcome: escalated, path: [..., look_for_room, ...] }
 
   - case: the run escalates if the disk is still full and no topic is set
     timeline: [{ at: 40s, start: kafka2 }]
     answers: [{ ssh: topic-is-there, from: 1s, exit_status: 1, stdout: the topic parameter is not set }]
     expect:
       outcome: escalated
-      path: [..., which_topic, may_any_go, no_room, stop_without_room, quorum_for_retention, set_retention_back, over]
+      path: [..., which_topic, ...]
       commands: [{ kafka2: script }]
       notices: [{ severity: critical }, { severity: critical, says: were not restarted }]
 
@@ -93,7 +90,8 @@ cases:
         answers: [{ ssh: topic-is-there, from: 1s, silent: true }]
     expect:
       outcome: escalated
-      path: [..., which_topic, may_any_go, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over]
+      path: [..., which_topic, ...]
+      reason: topic is on every full
       commands: [{ kafka2: script }]
 
   # ── Deleting records ──
@@ -106,13 +104,13 @@ cases:
         timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, fail_directory: kafka2 }]
     expect:
       outcome: escalated
-      path: [..., can_retention_help, retention_cannot_help, stop_without_retention, quorum_for_retention, set_retention_back, over]
+      reason: because a full broker is down or
       commands: [{ kafka2: script }]
 
   - case: a full broker that does not respond may be down
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, hang: kafka2 }]
-    expect: { outcome: escalated, path: [..., can_retention_help, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over] }
+    expect: { outcome: escalated, reason: "'They are running with their log directories online' has no result" }
 
   - case: the topic's owner approves the deletion, and the retention is restored
     parameters: { topic: orders, keep: 12h }
@@ -124,9 +122,7 @@ cases:
       - { row: combined, cluster: { zookeeper: 0, controllers: combined } }
     expect:
       outcome: succeeded
-      path:
-        [..., which_topic, may_any_go, may_records_go, who_serves, do_they_still_run, still_full, let_records_go, room_comes, has_it_room,
-         down_or_not, look_at_directories, restart_brokers, all_replicas, announce, done, quorum_for_retention, set_retention_back, over]
+      path: [..., which_topic, ..., may_records_go, who_serves, do_they_still_run, ..., let_records_go, room_comes, has_it_room, ..., look_at_directories, restart_brokers, all_replicas, ..., quorum_for_retention, set_retention_back]
       commands: [{ kafka2: script }, { kafka1: script }, { kafka1: script }]
 
   - case: only the topic's owner can approve the deletion
@@ -143,7 +139,7 @@ cases:
         expect: { ends_after: 30m }
     expect:
       outcome: escalated
-      path: [..., may_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over]
+      path: [..., may_records_go, escalate, ...]
       commands: [{ kafka2: script }]
 
   - case: the checks are repeated after the approval
@@ -152,16 +148,16 @@ cases:
     table:
       - row: there is free space by now
         answers: [{ ssh: has-room, on: kafka2, from: 3m, stdout: "70 % used\n" }]
-        expect: { outcome: succeeded, path: [..., still_full, has_it_room, ..., done, quorum_for_retention, set_retention_back, over] }
+        expect: { outcome: succeeded, path: [..., has_it_room, ...] }
       - row: the full broker has stopped
         timeline: [{ at: 3m, kill: kafka2 }]
-        expect: { outcome: escalated, path: [..., still_full, retention_cannot_help, stop_without_retention, quorum_for_retention, set_retention_back, over] }
+        expect: { outcome: escalated, reason: because a full broker is down or }
       - row: all brokers become unreachable
         timeline: [{ at: 3m, cut: [kafka1, kafka2, kafka3] }]
-        expect: { outcome: escalated, path: [..., still_full, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over] }
+        expect: { outcome: escalated, reason: "'Must records still be deleted?' has no result" }
       - row: ZooKeeper has lost its quorum
         timeline: [{ at: 3m, kill: [zk1, zk2] }]
-        expect: { outcome: escalated, path: [..., still_full, let_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { outcome: escalated, path: [..., let_records_go, escalate, ...] }
     expect: { commands: [{ kafka2: script }] }
 
   - case: lowering the retention does not work
@@ -170,12 +166,12 @@ cases:
     table:
       - row: it fails
         commands: [{ on: kafka1, step: let_records_go, fails: always }]
-        expect: { path: [..., let_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { path: [..., let_records_go, ..., quorum_for_retention, set_retention_back] }
       - row: it hangs
         commands: [{ on: kafka1, step: let_records_go, hangs: always }]
-        expect: { path: [..., let_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { path: [..., let_records_go, ..., quorum_for_retention, set_retention_back] }
       - row: the disk is still full after 30 minutes
-        expect: { path: [..., let_records_go, room_comes, no_room, stop_without_room, quorum_for_retention, set_retention_back, over] }
+        expect: { path: [..., let_records_go, room_comes, ..., quorum_for_retention, set_retention_back], reason: and the runbook cannot free more space }
     expect: { outcome: escalated, commands: [{ kafka2: script }, { kafka1: script }, { kafka1: script }] }
 
   - case: a failure to restore the retention is reported
@@ -188,13 +184,13 @@ cases:
       - row: it hangs three times
         commands: [{ on: kafka1, step: set_retention_back, hangs: always }]
     expect:
-      path: [..., done, quorum_for_retention, set_retention_back, tell_retention]
-      notices: [..., { to: oncall, severity: critical, says: Restore it manually }]
+      path: [..., quorum_for_retention, set_retention_back, tell_retention]
+      notices: [..., { to: oncall, severity: critical, says: Restore it manually }, ...]
 
   - case: without a ZooKeeper quorum the retention is left to on-call
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }, { at: 10m, kill: [zk1, zk2] }]
-    expect: { path: [..., quorum_for_retention, tell_retention], notices: [..., { says: Restore it manually }] }
+    expect: { path: [..., quorum_for_retention, tell_retention], notices: [..., { says: Restore it manually }, ...] }
 
   # ── An offline log directory ──
   - case: a broker with an offline log directory is restarted once there is free space
@@ -205,16 +201,16 @@ cases:
         expect: { outcome: succeeded, commands: [{ kafka2: script }, { kafka2: restart kafka }] }
       - row: its command fails
         commands: [{ on: kafka2, do: restart, fails: always }]
-        expect: { outcome: escalated, path: [..., restart_broker, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { outcome: escalated, path: [..., restart_broker, escalate, ...] }
       - row: its command hangs
         commands: [{ on: kafka2, do: restart, hangs: always }]
-        expect: { outcome: escalated, path: [..., restart_broker, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { outcome: escalated, path: [..., restart_broker, escalate, ...] }
       - row: ZooKeeper has lost its quorum
         timeline: [{ at: 1m6s, kill: [zk1, zk2] }]
         expect: { outcome: escalated, commands: [{ kafka2: script }] }
       - row: it does not respond
         timeline: [{ at: 1m2s, hang: kafka2 }]
-        expect: { outcome: escalated, path: [..., look_at_directories, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { outcome: escalated, path: [..., look_at_directories, escalate, ...] }
 
   - case: that restart needs an approval while replicas of other brokers are missing
     durations: { start_broker: 5s, catch_up: 5s }
@@ -237,34 +233,33 @@ cases:
     table:
       - row: the command fails
         commands: [{ on: kafka2, do: start, fails: always }]
-        expect: { path: [..., start_broker, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { path: [..., start_broker, escalate, ...] }
       - row: the command hangs
         commands: [{ on: kafka2, do: start, hangs: always }]
-        expect: { path: [..., start_broker, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { path: [..., start_broker, escalate, ...] }
       - row: another broker is not serving
         timeline: [{ at: 59s, kill: kafka3 }]
-        expect: { path: [..., start_broker, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { path: [..., start_broker, escalate, ...] }
       - row: it accepts no connections
         durations: { start_broker: 2h }
-        expect: { path: [..., start_broker, it_takes_connections, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { path: [..., start_broker, it_takes_connections, escalate, ...] }
       - row: replicas do not catch up
         durations: { catch_up: 2h }
-        expect: { path: [..., all_replicas, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+        expect: { path: [..., all_replicas, escalate, ...] }
     expect: { outcome: escalated }
 
   - case: the broker's state is unknown
     answers: [{ ssh: has-room, on: kafka2, from: 1m2s, stdout: "82 % used\n" }]
     timeline: [{ at: 1m3s235ms, cut: kafka2 }]
-    expect: { outcome: escalated, path: [..., has_it_room, down_or_not, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over] }
+    expect: { outcome: escalated, path: [..., has_it_room, ...], reason: "'Is one of them down?' has no result" }
 
   - case: no records are deleted while the state of the brokers is unknown
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }, { at: 5m, cut: kafka3 }]
-    expect: { outcome: escalated, path: [..., still_full, let_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
+    expect: { outcome: escalated, path: [..., let_records_go, escalate, ...] }
 
 cannot_be_walked:
   - { step: give_up_reserves, on: skipped, because: is_any_full leads here only if a disk is full }
-  - { step: down_or_not, on: otherwise, because: a port is open or closed; an unknown state takes if_unknown }
   - { step: start_brokers, on: [skipped, refused], because: down_or_not leads here only if a port is known to be closed }
   - { step: restart_brokers, on: refused, because: look_at_directories waits until the offline replicas are known }
   - { step: set_retention_back, on: refused, because: it runs only if let_records_go had a target }

@@ -10,7 +10,7 @@ given:
 
 cases:
   - case: every broker is up
-    expect: { outcome: not_needed, path: [look, who_is_down, not_needed], commands: [], notices: [] }
+    expect: { outcome: not_needed, reason: every broker accepts connections, commands: [], notices: [] }
 
   - case: the trigger fires when two brokers fail
     start: on_trigger
@@ -28,7 +28,6 @@ cases:
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
     expect:
       outcome: succeeded
-      path: [look, ..., announce, done]
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }, { kafka4: start kafka }]
 
   - case: only the last broker has in-sync replicas, so the earlier starts do not improve the counts
@@ -97,13 +96,7 @@ cases:
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
     expect:
       outcome: succeeded
-      path:
-        [look, who_is_down, announce_start, settle, look_again, still_falling, needed_voters, fallen_brokers, recover_brokers,
-         wait_between, start_broker, broker_recovers, broker_catches_up, tell_it_is_behind,
-         wait_between, start_broker, broker_recovers, broker_catches_up, tell_it_is_behind,
-         wait_between, start_broker, broker_recovers, broker_catches_up, tell_it_is_behind,
-         wait_between, start_broker, broker_recovers, broker_catches_up, tell_it_is_behind,
-         validate_cluster, is_the_quorum_there, announce, done]
+      path: [look, ..., announce_start, ..., look_again, ..., recover_brokers, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, validate_cluster, ...]
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }, { kafka4: start kafka }]
       notices: [{ severity: critical, says: conservative recovery }, { severity: info, says: has recovered }]
       # Includes three pauses of two minutes.
@@ -112,13 +105,12 @@ cases:
 
   - case: every broker is down
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4, kafka5, kafka6] }]
-    expect: { outcome: succeeded, path: [..., "recover_brokers[0]/start_broker", ..., done] }
+    expect: { outcome: succeeded, path: [..., "recover_brokers[0]/start_broker", ...] }
 
   - case: without a ZooKeeper quorum no broker is started
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4, zk1, zk2] }]
     expect:
       outcome: escalated
-      path: [look, who_is_down, quorum_first, stop_before_quorum]
       commands: []
       notices: [{ severity: critical, says: runbook zookeeper_quorum_loss }]
 
@@ -142,20 +134,20 @@ cases:
 
   - case: unreachable brokers may still be serving clients
     timeline: [{ at: 1s, cut: [kafka1, kafka2, kafka3, kafka4] }]
-    expect: { outcome: escalated, path: [look, who_is_down, cannot_tell, stop_unseen], commands: [] }
+    expect: { outcome: escalated, reason: too many nodes are unreachable, commands: [] }
 
   - case: nothing is started while brokers keep failing
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
     table:
       - row: the brokers recover on their own
         timeline: [{ at: 19s500ms, start: [kafka1, kafka2, kafka3, kafka4] }]
-        expect: { outcome: not_needed, path: [..., still_falling, back_by_themselves, nothing_to_do] }
+        expect: { outcome: not_needed, reason: recovered on their own }
       - row: another broker fails
         timeline: [{ at: 20s, kill: kafka5 }]
-        expect: { outcome: escalated, path: [..., still_falling, hand_over, give_up] }
+        expect: { outcome: escalated, reason: "'No other broker has failed' failed" }
       - row: the others become unreachable
         timeline: [{ at: 20s, cut: [kafka5, kafka6] }]
-        expect: { outcome: escalated, path: [..., still_falling, cannot_tell, stop_unseen] }
+        expect: { outcome: escalated, reason: too many nodes are unreachable }
     expect: { commands: [] }
 
   - case: some recover on their own, and the others are started
@@ -167,47 +159,47 @@ cases:
     table:
       - row: its command fails
         commands: [{ on: kafka1, do: start, fails: always }]
-        expect: { path: [..., start_broker, hand_over, give_up] }
+        expect: { path: [..., start_broker, escalate] }
       - row: its command hangs
         commands: [{ on: kafka1, do: start, hangs: always }]
-        expect: { path: [..., start_broker, hand_over, give_up] }
+        expect: { path: [..., start_broker, escalate] }
       - row: it crashes again
         timeline: [{ at: 1m5s, kill: kafka1 }]
-        expect: { path: [..., start_broker, broker_recovers, hand_over, give_up], commands: [{ kafka1: start kafka }] }
+        expect: { path: [..., start_broker, ..., broker_recovers, escalate], commands: [{ kafka1: start kafka }] }
     expect:
       outcome: escalated
       commands: [{ kafka1: start kafka }, { kafka1: start kafka }]
-      notices: [..., { severity: critical, says: Stopped at recover_brokers }]
+      notices: [..., { severity: critical, says: "Stopped at 'Start the brokers, one at a time'" }]
 
   - case: no broker is started if ZooKeeper fails in the meantime
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 20s, kill: [zk1, zk2] }]
-    expect: { outcome: escalated, path: [..., start_broker, hand_over, give_up], commands: [] }
+    expect: { outcome: escalated, path: [..., start_broker, escalate], commands: [] }
 
   - case: an unreachable broker blocks the next start
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 2m30s, cut: kafka6 }]
     expect:
       outcome: escalated
-      path: [..., "recover_brokers[1]/start_broker", hand_over, give_up]
+      path: [..., "recover_brokers[1]/start_broker", escalate]
       commands: [{ kafka1: start kafka }]
 
   - case: the run escalates if the cluster does not recover fully
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, kill: kafka6 }]
     expect:
       outcome: escalated
-      path: [..., recover_brokers, ..., validate_cluster, hand_over, give_up]
+      path: [..., recover_brokers, ..., validate_cluster, escalate]
       ends_after: 30m
 
   - case: a cluster that lost its quorum in the meantime is not reported as recovered
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, kill: [zk1, zk2] }]
-    expect: { outcome: escalated, path: [..., is_the_quorum_there, hand_over, give_up] }
+    expect: { outcome: escalated, reason: "'The quorum is still up' failed" }
 
   - case: a cluster whose quorum is unknown is not reported as recovered
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, cut: [zk1, zk2] }]
-    expect: { outcome: escalated, path: [..., is_the_quorum_there, hand_over, give_up] }
+    expect: { outcome: escalated, reason: "'The quorum is still up' has no result" }
 
   - case: an inventory without brokers
     cluster: { brokers: 0 }
-    expect: { outcome: failed, path: [look, tell_failure], notices: [{ severity: critical, says: Failed at look }] }
+    expect: { outcome: failed, path: [look], notices: [{ severity: critical, says: Failed at 'Check every broker }] }
 
 cannot_be_walked:
   - { step: recover_brokers, on: skipped, because: it follows a probe that found a broker down }

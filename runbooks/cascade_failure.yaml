@@ -38,6 +38,15 @@ targets:
   controllers: { role: kraft_controller }
   brokers: { role: kafka_broker }
 
+define:
+  quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
+  spare_voters: size(controllers) - quorum(controllers)
+  fallen_voters: steps.look.results.filter(r, !r.open && 'kraft_controller' in r.target.roles)
+  down: steps.look_again.results.filter(r, !r.open).map(r, r.target)
+  started: "node in first ? first : [node]"
+  # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
+  session_expiry: settings.zookeeper_session_timeout + duration('3s')
+
 triggers:
   # An unreachable broker is unknown, not down. Neither trigger fires while too many brokers are unknown.
   - condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers)
@@ -55,12 +64,10 @@ deadline: 4h
 locks: [cluster]
 
 properties:
-  - never: { step: start_broker, unless: "size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble)" }
+  - never: { step: start_broker, unless: "size(ensemble) == 0 || has_quorum(ensemble)" }
   - never:
       step: start_broker
-      unless: >-
-        size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers)
-        || controllers.exists(n, 'kafka_broker' in n.roles)
+      unless: size(controllers) == 0 || has_quorum(controllers) || controllers.exists(n, 'kafka_broker' in n.roles)
   - at_most: { down_by_us: 0, of: brokers }
   - before: { first: announce_start, then: start_broker }
   - before: { first: look_again, then: start_broker }
@@ -68,198 +75,123 @@ properties:
   - every_path: { ends_within: 4h5m }
   - possible: { ends: succeeded }
 
+report_to: [oncall]
+if_failed: escalate
 steps:
-  - id: look
-    title: Check every broker before changing anything
-    probe: { targets: brokers, tcp: { port: broker } }
-    timeout: 10s
-
-  - id: who_is_down
-    choose:
-      - when: steps.look.results.all(r, r.open)
-        next: not_needed
-      - when: >-
-          size(steps.look.results.filter(r, !r.open && 'kraft_controller' in r.target.roles)) > size(controllers) - quorum(controllers)
-          && size(controllers) > 0
-        next: announce_start               # starting these nodes restores the quorum
-      - when: >-
-          (size(ensemble) > 0 && size(ensemble.filter(n, n.serving)) < quorum(ensemble))
-          || (size(controllers) > 0 && size(controllers.filter(n, n.serving)) < quorum(controllers))
-        next: quorum_first
-      - otherwise: announce_start
-      - if_unknown: cannot_tell            # an unreachable broker may still be serving clients
-
-  - id: announce_start
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        Brokers ${{ steps.look.results.filter(r, !r.open).map(r, r.target) }} of ${{ cluster.name }} are down. A
-        conservative recovery, one broker at a time, begins in ${{ parameters.settle_time }} if no other broker fails.
-
-  # A broker that starts while its old ZooKeeper session is alive exits with NodeExists, so the pause is at least that long.
-  - id: settle
-    title: Wait for further failures
-    pause: >-
-      size(ensemble) > 0 && parameters.settle_time < settings.zookeeper_session_timeout + duration('3s')
-      ? settings.zookeeper_session_timeout + duration('3s') : parameters.settle_time
-
-  - id: look_again
-    title: Check that no other broker has failed
-    probe: { targets: brokers, tcp: { port: broker } }
-    timeout: 10s
-
-  - id: still_falling
-    choose:
-      - when: steps.look_again.results.all(r, r.open)
-        next: back_by_themselves
-      - when: steps.look.results.filter(r, r.open).all(r, steps.look_again.results.exists(s, s.target == r.target && s.open))
-        next: needed_voters
-      - otherwise: hand_over
-      - if_unknown: cannot_tell
-
-  - id: needed_voters
-    title: Select the combined nodes needed for a controller majority
-    set:
-      first: >-
-        cel.bind(down, steps.look_again.results.filter(r, !r.open && 'kraft_controller' in r.target.roles).map(r, r.target),
-        size(down) == 0 ? down : down.slice(0, math.greatest(0, size(down) - (size(controllers) - quorum(controllers)))))
-  - id: fallen_brokers
-    title: List the down brokers, those nodes first and then by name
-    set:
-      fallen: steps.look_again.results.filter(r, !r.open).map(r, r.target).sortBy(b, b.name).sortBy(b, !(b in first))
-
-  - id: recover_brokers
-    title: Recover the brokers, one at a time
-    for_each:
-      as: node
-      in: fallen
-      serial: 1
-      stop_after_failures: 1
+  - title: Assess the failure
     steps:
-      - id: wait_between
-        title: Give the recovered brokers time to take their load
-        when: node != fallen[0] && !(node in first)
-        pause: parameters.inter_recovery_delay
-
-      - id: start_broker
-        run: { targets: "[node]", service: kafka, do: start }
-        # A broker that starts without a quorum exits. The run also stops if another broker has failed since the last
-        # check.
-        require: >-
-          node in first ? brokers.filter(b, !(b in fallen)).all(b, b.answered)
-          : (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
-          && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
-          && brokers.filter(b, !(b in fallen) || b in first || b.name < node.name).all(b, b.serving)
-        timeout: 2m
-        retry: { attempts: 2, backoff: fixed, initial: 10s }
-
-      # The timeout includes log recovery after an unclean shutdown.
-      - id: broker_recovers
-        title: Wait until the cluster lists the broker as alive
-        when: "!(node in first) || node == first[size(first) - 1]"
-        wait:
-          targets: "node in first ? first : [node]"
-          kafka: { ask: [metadata] }
-          until: result.serving
-          every: 5s
-          consecutive: 3
-        timeout: parameters.validation_timeout
-
-      # Check only this broker's replicas, because cluster-wide counts may not improve until the last broker is back.
-      # Partitions without a leader do not count: they wait for their last in-sync replica, which may be on a later
-      # broker.
-      - id: broker_catches_up
-        title: Wait until its replicas are in sync
-        when: "!(node in first) || node == first[size(first) - 1]"
-        wait:
-          targets: "node in first ? first : [node]"
-          kafka: { ask: [replication] }
-          until: result.serving && result.lagging_replicas == 0
-          every: 5s
-          consecutive: 2
-        timeout: parameters.validation_timeout
-        if_timed_out: tell_it_is_behind
-
-      # Catching up can take hours, so do not leave the other brokers down for that long.
-      - id: tell_it_is_behind
-        when: steps.broker_catches_up.outcome == 'timed_out'
+      - id: look
+        title: Check every broker before changing anything
+        probe: { targets: brokers, tcp: { port: broker } }
+        timeout: 10s
+        if_failed: fail
+      - title: Does every broker accept connections?
+        if: steps.look.results.all(r, r.open)
+        then:
+          - finish: { outcome: not_needed, message: every broker accepts connections }
+      - title: Must the quorum be up before the brokers start?
+        if: size(controllers) == 0 || size(fallen_voters) <= spare_voters
+        then:
+          - title: ZooKeeper or the controllers have a quorum
+            ensure: quorum_is_up
+            else: >-
+              No action taken on the brokers of ${{ cluster.name }}: a broker that starts without a quorum exits, and
+              ${{ size(ensemble) > 0 ? 'ZooKeeper has' : 'its controllers have' }} no quorum. Restore it first with
+              runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
+      - id: announce_start
+        title: Announce the recovery
         notify:
           channels: [oncall]
-          severity: warning
+          severity: critical
           message: >-
-            ${{ node }} of ${{ cluster.name }} has not caught up after ${{ parameters.validation_timeout }} (replicas
-            behind: ${{ steps.broker_catches_up.results.map(r, r.lagging_replicas) }}). The recovery continues if it is
-            still serving.
-    if_failed: hand_over
-
-  - id: validate_cluster
-    title: Check that all brokers are serving and all partitions are online and fully replicated
-    wait:
-      targets: brokers
-      kafka: { ask: [metadata, replication] }
-      until: results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0)
-      every: 10s
-      consecutive: 3
-    timeout: 30m
-    if_failed: hand_over
-
-  # Brokers keep serving after the quorum is lost, so check the quorum separately.
-  - id: is_the_quorum_there
-    choose:
-      - when: >-
-          (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
-          && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
-        next: announce
-      - otherwise: hand_over
-      - if_unknown: hand_over
-
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: info
-      message: "${{ cluster.name }} has recovered after ${{ run.elapsed }}. Brokers started: ${{ fallen }}"
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: back_by_themselves
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: The brokers of ${{ cluster.name }} recovered on their own. No action taken.
-  - id: nothing_to_do
-    finish: { outcome: not_needed, message: the brokers recovered on their own }
-
-  - id: quorum_first
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        No action taken on the brokers of ${{ cluster.name }}:
-        ${{ size(ensemble) > 0 ? 'ZooKeeper has' : 'its controllers have' }} no quorum, and a broker that starts without
-        one exits. Restore the quorum first with runbook
-        ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
-  - id: stop_before_quorum
-    finish: { outcome: escalated, message: ZooKeeper or the controllers have no quorum }
-
-  - id: cannot_tell
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
+            Brokers ${{ steps.look.results.filter(r, !r.open).map(r, r.target) }} of ${{ cluster.name }} are down. A
+            conservative recovery, one broker at a time, begins in ${{ parameters.settle_time }} if no other broker fails.
+      - title: Wait for further failures
+        pause: "size(ensemble) > 0 ? [parameters.settle_time, session_expiry].max() : parameters.settle_time"
+      - id: look_again
+        title: Check the brokers again
+        probe: { targets: brokers, tcp: { port: broker } }
+        timeout: 10s
+      - title: Have the brokers recovered on their own?
+        if: steps.look_again.results.all(r, r.open)
+        then:
+          - finish:
+              outcome: not_needed
+              severity: warning
+              message: The brokers of ${{ cluster.name }} recovered on their own. No action taken.
+      - title: No other broker has failed
+        ensure: steps.look.results.filter(r, r.open).all(r, steps.look_again.results.exists(s, s.target == r.target && s.open))
+    if_unknown:                            # an unreachable broker may still be serving clients
+      escalate: >-
         No action taken on ${{ cluster.name }}: too many nodes are unreachable, so their state is unknown. Check the
         network. Details: ${{ run.reason }}
-  - id: stop_unseen
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
 
-  - id: hand_over
-    notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }}: ${{ run.reason }}" }
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
+  - title: Recover the brokers
+    steps:
+      - title: Select the combined nodes that a controller majority needs
+        set:
+          first: >-
+            cel.bind(voters, down.filter(b, 'kraft_controller' in b.roles),
+            size(voters) == 0 ? voters : voters.slice(0, math.greatest(0, size(voters) - spare_voters)))
+      - title: Order the brokers that are down, those nodes first
+        set: { fallen: "down.sortBy(b, b.name).sortBy(b, !(b in first))" }
+      - id: recover_brokers
+        title: Start the brokers, one at a time
+        for_each: { as: node, in: fallen }
+        steps:
+          - title: Give the recovered brokers time to take their load
+            when: node != fallen[0] && !(node in first)
+            pause: parameters.inter_recovery_delay
+          - id: start_broker
+            title: Start the broker
+            run: { targets: node, service: kafka, do: start }
+            # A broker that starts without a quorum exits. The run also stops if another broker has failed since.
+            require: >-
+              node in first ? brokers.filter(b, !(b in fallen)).all(b, b.answered)
+              : quorum_is_up && brokers.filter(b, !(b in fallen) || b in first || b.name < node.name).all(b, b.serving)
+            timeout: 2m
+            retry: { attempts: 2, backoff: fixed, initial: 10s }
+          - title: Can the broker serve yet?
+            if: "!(node in first) || node == first[size(first) - 1]"
+            then:
+              - id: broker_recovers
+                title: Wait until the cluster lists the broker as alive
+                wait: { targets: started, kafka: { ask: [metadata] }, until: result.serving, consecutive: 3 }
+                timeout: parameters.validation_timeout   # includes log recovery after an unclean shutdown
+              # Only its own replicas count, because the cluster's counts may not improve until the last broker is back.
+              # Partitions without a leader wait for their last in-sync replica, which may be on a later broker.
+              - id: broker_catches_up
+                title: Wait until its replicas are in sync
+                wait:
+                  targets: started
+                  kafka: { ask: [replication] }
+                  until: result.serving && result.lagging_replicas == 0
+                  consecutive: 2
+                timeout: parameters.validation_timeout
+                if_timed_out:              # catching up can take hours, so do not leave the other brokers down
+                  - id: tell_it_is_behind
+                    title: Warn that the broker is behind
+                    notify:
+                      channels: [oncall]
+                      severity: warning
+                      message: >-
+                        ${{ node }} of ${{ cluster.name }} has not caught up after ${{ parameters.validation_timeout }}
+                        (replicas behind: ${{ steps.broker_catches_up.results.map(r, r.lagging_replicas) }}). The
+                        recovery continues if it is still serving.
 
-  - id: not_needed
-    finish: { outcome: not_needed, message: every broker accepts connections }
-
-on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+  - title: Validate the cluster
+    steps:
+      - id: validate_cluster
+        title: Wait until all brokers serve and all partitions are fully replicated
+        wait:
+          targets: brokers
+          kafka: { ask: [metadata, replication] }
+          until: results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0)
+          every: 10s
+          consecutive: 3
+        timeout: 30m
+      - title: The quorum is still up      # brokers keep serving after it is lost
+        ensure: quorum_is_up
+      - finish:
+          outcome: succeeded
+          message: "${{ cluster.name }} has recovered after ${{ run.elapsed }}. Brokers started: ${{ fallen }}"

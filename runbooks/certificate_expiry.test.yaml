@@ -43,3 +43,8 @@ cases:
   - case: an inventory without such servers is reported
     cluster: { nodes: { web1: { roles: web }, web2: { roles: web } } }
     expect: { outcome: failed, notices: [The certificates were not checked] }
+
+cannot_be_walked:
+  - step: every_certificate_is_trusted_and_has_enough_days
+    on: unknown
+    because: the guard before it has read the same certificates

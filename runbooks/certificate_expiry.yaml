@@ -13,6 +13,19 @@ settings:
 targets:
   servers: { role: tls }
 
+define:
+  certificates: steps.look.results
+  # 'problem' is always known, so a server that does not answer hides nothing about the others.
+  untrusted: >-
+    certificates.filter(r, r.problem != '' || !r.trusted)
+    .map(r, r.target.name + (r.problem != '' ? ' (' + r.problem + ')' : ''))
+  expiring: >-
+    certificates.filter(r, r.problem == '' && r.days_left < settings.certificate_warning_days)
+    .sortBy(r, r.days_left).map(r, '%s (%d days left)'.format([r.target.name, r.days_left]))
+  findings: >-
+    ((size(expiring) > 0 ? 'Expiring: ' + expiring.join(', ') + '. ' : '')
+    + (size(untrusted) > 0 ? 'Not trusted or not checked: ' + untrusted.join(', ') + '.' : '')).trim()
+
 triggers:
   - cron: "0 9 * * *"
     catch_up: once
@@ -26,51 +39,22 @@ properties:
   - every_path: { ends_within: 15m }
   - possible: { ends: not_needed }
 
+report_to: [oncall]
 steps:
   - id: look
+    title: Read the certificates
     probe: { targets: servers, tls: { port: tls } }
     timeout: 10s
-  - id: findings
-    set:
-      # 'problem' is always known, so a server that does not answer hides nothing about the others.
-      problems: >-
-        steps.look.results.filter(r, r.problem != '' || !r.trusted)
-        .map(r, r.target.name + (r.problem != '' ? ' (' + r.problem + ')' : ''))
-      expiring: >-
-        steps.look.results.filter(r, r.problem == '' && r.days_left < settings.certificate_warning_days)
-        .sortBy(r, r.days_left).map(r, '%s (%d days left)'.format([r.target.name, r.days_left]))
-  - id: how_urgent
-    choose:
-      - when: steps.look.results.exists(r, r.days_left < settings.certificate_critical_days)
-        next: urgent
-      - when: steps.look.results.all(r, r.trusted && r.days_left >= settings.certificate_warning_days)
-        next: not_needed
-      - otherwise: warn
-      - if_unknown: warn
-
-  - id: urgent
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        A certificate has expired or has fewer than ${{ settings.certificate_critical_days }} days left.
-        ${{ size(expiring) > 0 ? 'Expiring: ' + expiring.join(', ') + '.' : '' }}
-        ${{ size(problems) > 0 ? 'Not trusted or not checked: ' + problems.join(', ') + '.' : '' }}
-    next: reported
-  - id: warn
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        Some certificates need attention.
-        ${{ size(expiring) > 0 ? 'Expiring: ' + expiring.join(', ') + '.' : '' }}
-        ${{ size(problems) > 0 ? 'Not trusted or not checked: ' + problems.join(', ') + '.' : '' }}
-  - id: reported
-    finish: { outcome: escalated, message: some certificates need attention }
-
-  - id: not_needed
-    finish: { outcome: not_needed, message: "every certificate has at least ${{ settings.certificate_warning_days }} days left" }
-
-on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: warning, message: "The certificates were not checked: ${{ run.reason }}" }
+    if_failed:
+      - finish: { outcome: failed, severity: warning, message: "The certificates were not checked: ${{ run.reason }}" }
+  - title: No certificate is about to expire
+    ensure: certificates.all(r, r.days_left >= settings.certificate_critical_days)
+    else: A certificate has expired or has fewer than ${{ settings.certificate_critical_days }} days left. ${{ findings }}
+    if_unknown: &warn { escalate: "Some certificates need attention. ${{ findings }}", severity: warning }
+  - title: Every certificate is trusted and has enough days left
+    ensure: certificates.all(r, r.trusted && r.days_left >= settings.certificate_warning_days)
+    else: *warn
+    if_unknown: *warn
+  - finish:
+      outcome: not_needed
+      message: every certificate has at least ${{ settings.certificate_warning_days }} days left

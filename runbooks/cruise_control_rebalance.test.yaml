@@ -71,22 +71,22 @@ cases:
 
   - case: a task that takes too long is stopped
     table:
-      - { row: it is executing, expect: { notices: [..., { says: is being stopped }] } }
+      - { row: it is executing, expect: { notices: [{ says: is being stopped }, ...] } }
       - row: the stop is refused
         answers: [{ http: &stop "/kafkacruisecontrol/stop_proposal_execution?json=true&reason=selfheal-rehearsal", status: 403 }]
-        expect: { notices: [..., { says: may still be running }] }
+        expect: { notices: [{ says: may still be running }, ...] }
       - row: the stop has no response
         answers: [{ http: *stop, silent: true }]
-        expect: { notices: [..., { says: may still be running }] }
+        expect: { notices: [{ says: may still be running }, ...] }
       - row: the task's state is unknown
         answers: [{ http: *tasks, from: 5m, silent: true }]
-        expect: { notices: [..., { says: may still be running }] }
+        expect: { notices: [{ says: may still be running }, ...] }
       - row: another task is executing
         answers:
           - http: *tasks
             from: 1s
             body: '{"userTasks": [{"RequestURL": "other", "Status": "InExecution"}, {"RequestURL": "selfheal-rehearsal", "Status": "Active"}]}'
-        expect: { notices: [..., { says: was not stopped }] }
+        expect: { notices: [{ says: was not stopped }, ...] }
     expect: { outcome: failed, ends_after: 10m }
 
 cannot_be_walked:

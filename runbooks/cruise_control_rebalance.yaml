@@ -21,6 +21,11 @@ settings:
 targets:
   brokers: { role: kafka_broker }
 
+define:
+  proposal: "(steps.propose.result.status == 202 ? steps.await_proposal.result.json : steps.propose.result.json).summary"
+  is_ours: t.RequestURL.contains('selfheal-' + run.id)
+  statuses: steps.follow.results[0].json.userTasks.filter(t, is_ours).map(t, t.Status)
+
 deadline: 2d
 locks: [cluster]
 
@@ -37,32 +42,32 @@ properties:
   - every_path: { ends_within: 2d15m }     # the deadline, plus the time to stop the task and to notify
   - possible: { ends: succeeded }
 
+report_to: [oncall]
 steps:
   - id: read_state
+    title: Read the state of Cruise Control
     request: { url: "${{ settings.cruise_control_api }}/state?substates=executor&json=true", expect_status: 200 }
     retry: { attempts: 3 }
     outputs:
       executor: { type: string, from: ExecutorState.state }
-  - id: is_it_idle
-    choose:
-      - when: steps.read_state.outputs.executor == 'NO_TASK_IN_PROGRESS'
-        next: propose
-      - otherwise: busy
-      - if_unknown: hand_over
+  - title: Cruise Control is idle
+    ensure: steps.read_state.outputs.executor == 'NO_TASK_IN_PROGRESS'
+    else:
+      severity: warning
+      escalate: "No rebalance was started: Cruise Control is executing another task (${{ steps.read_state.outputs.executor }})."
 
   # A request that takes over 10 seconds gets status 202. It must be repeated with its task's id, or a new task starts.
   - id: propose
+    title: Ask for a proposal
     request: { url: "${{ settings.cruise_control_api }}/proposals?json=true", expect_status: [200, 202] }
   - id: await_proposal
+    title: Wait for the proposal
     when: steps.propose.result.status == 202
     request:
       url: "${{ settings.cruise_control_api }}/proposals?json=true"
       headers: { User-Task-ID: "${{ steps.propose.result.headers['user-task-id'] }}" }
       expect_status: 200
     retry: { attempts: 30 }
-  - id: summarize
-    set:
-      proposal: "(steps.propose.result.status == 202 ? steps.await_proposal.result.json : steps.propose.result.json).summary"
   - id: may_i
     title: Rebalance the brokers?
     approve:
@@ -74,99 +79,65 @@ steps:
       timeout: 30m
       on_timeout: refused
       channels: [oncall]
-    if_refused: hand_over
+    if_refused: escalate
 
   - id: rebalance
+    title: Start the rebalance
     request:
       method: POST
       url: "${{ settings.cruise_control_api }}/rebalance?dryrun=false&json=true&replication_throttle=${{ parameters.throttle }}&reason=selfheal-${{ run.id }}"
       effect: moves_data
       expect_status: [200, 202]
     require: brokers.all(b, b.serving)
-    if_refused: hand_over
-    next: follow
-    if_in_doubt: follow                    # the list of tasks shows whether the request arrived
+    if_refused: escalate
+    if_in_doubt: continue                  # the list of tasks shows whether the request arrived
   - id: follow
+    title: Wait until the task has ended
     wait:
-      http: { url: "${{ settings.cruise_control_api }}/user_tasks?json=true&endpoints=REBALANCE" }
+      http: &tasks { url: "${{ settings.cruise_control_api }}/user_tasks?json=true&endpoints=REBALANCE" }
       # This is also true if the task is not listed. Cruise Control forgets its tasks when it restarts.
-      until: "result.json.userTasks.all(t, !t.RequestURL.contains('selfheal-' + run.id) || t.Status in ['Completed', 'CompletedWithError'])"
-      every: 5s
+      until: result.json.userTasks.all(t, !is_ours || t.Status in ['Completed', 'CompletedWithError'])
       consecutive: 2                       # a task can be Completed for a moment before its execution begins
     timeout: parameters.timeout
-  - id: find_task
-    set:
-      statuses: "steps.follow.results[0].json.userTasks.filter(t, t.RequestURL.contains('selfheal-' + run.id)).map(t, t.Status)"
-  - id: did_it_succeed
-    choose:
-      - when: statuses == ['Completed']
-        next: announce
-      - when: statuses == ['CompletedWithError']
-        next: task_failed
-      - otherwise: task_lost
-  - id: announce
-    notify: { channels: [oncall], severity: info, message: "The rebalance of ${{ cluster.name }} is complete after ${{ run.elapsed }}." }
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: task_failed
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: "The rebalance of ${{ cluster.name }} failed or was stopped, and may be partly done. Cruise Control's log has the reason."
-  - id: failed
-    finish: { outcome: failed, message: the task ended as CompletedWithError }
-
-  - id: task_lost
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        The result of the rebalance of ${{ cluster.name }} is unknown: Cruise Control does not list its task. It may have restarted,
-        or never have accepted the request. Check for unfinished reassignments and remaining throttles.
-  - id: unknown_result
-    finish: { outcome: escalated, message: Cruise Control does not list the task }
-
-  - id: busy
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: "No rebalance was started: Cruise Control is executing another task (${{ steps.read_state.outputs.executor }})."
-  - id: refuse
-    finish: { outcome: escalated, message: Cruise Control is executing another task }
-
-  - id: hand_over
-    notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }}: ${{ run.reason }}" }
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+  - title: Did the task fail?
+    if: statuses == ['CompletedWithError']
+    then:
+      - finish:
+          outcome: failed
+          message: >-
+            The rebalance of ${{ cluster.name }} failed or was stopped, and may be partly done. Cruise Control's log has
+            the reason.
+  - title: The task has completed
+    ensure: statuses == ['Completed']
+    else: >-
+      The result of the rebalance of ${{ cluster.name }} is unknown: Cruise Control does not list its task. It may have
+      restarted, or never have accepted the request. Check for unfinished reassignments and remaining throttles.
+  - finish: { outcome: succeeded, message: "The rebalance of ${{ cluster.name }} is complete after ${{ run.elapsed }}." }
 
 finally:
-  # A stop applies to whichever task is executing, so check that it is this run's.
-  - id: read_task
-    when: steps.rebalance.outcome in ['succeeded', 'in_doubt'] && !steps.follow.succeeded
-    probe: { http: { url: "${{ settings.cruise_control_api }}/user_tasks?json=true&endpoints=REBALANCE" } }
-    timeout: 30s
-  - id: stop_task
-    when: >-
-      steps.read_task.outcome == 'succeeded'
-      && steps.read_task.results[0].json.userTasks.exists(t, t.RequestURL.contains('selfheal-' + run.id) && t.Status == 'InExecution')
-    request:
-      method: POST
-      url: "${{ settings.cruise_control_api }}/stop_proposal_execution?json=true&reason=selfheal-${{ run.id }}"
-      effect: changes
-    next: tell_stop
-    if_failed: tell_stop
-    if_in_doubt: tell_stop
-  - id: tell_stop
-    when: steps.read_task.outcome == 'succeeded'
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        The rebalance of ${{ cluster.name }}
-        ${{ steps.stop_task.outcome == 'succeeded' ? 'is being stopped, and may be partly done' : 'was not stopped, and may still be running' }}.
-        Its task in Cruise Control has the reason selfheal-${{ run.id }}.
+  - title: May the task still be running?
+    if: steps.rebalance.outcome in ['succeeded', 'in_doubt'] && !steps.follow.succeeded
+    then:
+      # A stop applies to whichever task is executing, so check that it is this run's.
+      - id: read_task
+        title: Read the tasks
+        probe: { http: *tasks }
+        timeout: 30s
+      - id: stop_task
+        title: Stop the task
+        when: steps.read_task.results[0].json.userTasks.exists(t, is_ours && t.Status == 'InExecution')
+        request:
+          method: POST
+          url: "${{ settings.cruise_control_api }}/stop_proposal_execution?json=true&reason=selfheal-${{ run.id }}"
+          effect: changes
+        if_failed: continue
+        if_in_doubt: continue
+      - id: tell_stop
+        title: Report the stop
+        notify:
+          channels: [oncall]
+          severity: critical
+          message: >-
+            The rebalance of ${{ cluster.name }} ${{ steps.stop_task.succeeded
+            ? 'is being stopped, and may be partly done' : 'was not stopped, and may still be running' }}.
+            Its task in Cruise Control has the reason selfheal-${{ run.id }}.

@@ -33,19 +33,19 @@ cases:
         expect: { notices: [must be an absolute path] }
       - row: the host is unreachable
         timeline: [{ at: 1s, cut: web1 }]
-        expect: { path: [..., not_measured, stop_here] }
+        expect: { reason: No file was deleted on }
       - row: no file matches
         answers: [{ ssh: old-files, exit_status: 1, from: 1s }]
         expect: { notices: [{ severity: critical, says: no file was found }] }
       - row: the search takes too long
         answers: [{ ssh: old-files, silent: true, from: 1s }]
-        expect: { path: [..., no_files, stop_here] }
+        expect: { reason: but no file was found that matches }
       - row: the approver denies it
         people: { ada: { answer: deny } }
-        expect: { path: [..., not_approved, stop_here] }
+        expect: { reason: No file was deleted on }
       - row: the approval times out
         people: { ada: { answer: never } }
-        expect: { path: [..., not_approved, stop_here] }
+        expect: { reason: No file was deleted on }
     expect: { outcome: escalated, commands: [] }
 
   - case: a file system that may still be full is reported
@@ -62,4 +62,4 @@ cases:
         commands: [{ step: delete_files, fails: always, says: Permission denied }]
       - row: it hangs
         commands: [{ step: delete_files, hangs: always }]
-    expect: { outcome: failed, notices: [..., { severity: critical, says: failed at delete_files }] }
+    expect: { outcome: failed, notices: [..., { severity: critical, says: Failed at 'Delete the files' }] }

@@ -16,6 +16,11 @@ parameters:
 targets:
   host: { nodes: ["${{ parameters.node }}"] }
 
+define:
+  usage: steps.measure.results[0].stdout.trim()
+  minutes: (parameters.older_than + duration('59.999s')).getMinutes()   # rounded up
+  error: "r.problem != '' ? r.problem : r.stderr.trim()"
+
 autonomy: observe                          # only an operator or a calling runbook can say which files may go
 deadline: 2h
 
@@ -25,6 +30,7 @@ properties:
   - every_path: { ends_within: 2h }
   - possible: { ends: succeeded }
 
+report_to: [oncall]
 steps:
   - id: measure
     title: Check the parameters and measure the file system
@@ -38,8 +44,10 @@ steps:
             refuse() { echo "$1" >&2; exit 2; }
             case $1 in /*) ;; *) refuse "'directory' must be an absolute path" ;; esac
             case $2 in '' | */*) refuse "'pattern' must be a file name without '/'" ;; esac
+            # shellcheck disable=SC2015
             [ "$3" -ge 0 ] && [ "$3" -le 99 ] || refuse "'max_used_percent' must be from 0 to 99"
             cd -P "$1" || exit 2
+            # shellcheck disable=SC3013 # dash, bash and BusyBox all have -ef.
             [ ! . -ef / ] || refuse "'directory' must not be the root directory"
             used=$(df -P . | sed -n '2s/.* \([0-9][0-9]*\)% .*/\1/p')
             [ -n "$used" ] || refuse "df does not report the usage of $1"
@@ -50,14 +58,16 @@ steps:
           - ${{ parameters.pattern }}
           - ${{ parameters.max_used_percent }}
     timeout: 30s
-  - id: is_it_full
-    choose:
-      - when: steps.measure.results.all(r, r.exit_status == 1)
-        next: list_files
-      - when: steps.measure.results.all(r, r.exit_status == 0)
-        next: not_needed
-      - otherwise: not_measured
-      - if_unknown: not_measured
+  - title: Does the file system have room?
+    if: steps.measure.results.all(r, r.exit_status == 0)
+    then:
+      - finish: { outcome: not_needed, message: "${{ usage }}" }
+    if_unknown: &not_measured
+      severity: warning
+      escalate: "No file was deleted on ${{ parameters.node }}: ${{ steps.measure.results.map(r, error)[0] }}"
+  - title: The parameters are valid
+    ensure: steps.measure.results.all(r, r.exit_status == 1)
+    else: *not_measured
 
   - id: list_files
     title: Count the files that would be deleted
@@ -75,44 +85,47 @@ steps:
           - old-files
           - ${{ parameters.directory }}
           - ${{ parameters.pattern }}
-          - ${{ (parameters.older_than + duration('59.999s')).getMinutes() }}   # rounded up
+          - ${{ minutes }}
     timeout: 5m
-  - id: are_there_files
-    choose:
-      - when: steps.list_files.results.all(r, r.exit_status == 0)
-        next: may_i
-      - otherwise: no_files
-      - if_unknown: no_files
+  - title: There are files to delete
+    ensure: steps.list_files.results.all(r, r.exit_status == 0)
+    else: &no_files
+      escalate: >-
+        ${{ parameters.directory }} on ${{ parameters.node }} is ${{ usage }}, but no file was found that matches
+        ${{ parameters.pattern }} and is older than ${{ parameters.older_than }}. ${{ steps.list_files.results.map(r, error)[0] }}
+    if_unknown: *no_files
   - id: may_i
     title: Delete the files?
     approve:
       message: >-
-        ${{ parameters.directory }} on ${{ parameters.node }} is ${{ steps.measure.results[0].stdout.trim() }}. Delete its
-        files that match ${{ parameters.pattern }} and are older than ${{ parameters.older_than }}? Found
+        ${{ parameters.directory }} on ${{ parameters.node }} is ${{ usage }}. Delete its files that match
+        ${{ parameters.pattern }} and are older than ${{ parameters.older_than }}? Found
         ${{ steps.list_files.results[0].stdout.trim() }}
       from: [role:sre]
       timeout: 30m
       on_timeout: refused
       channels: [oncall]
-    if_refused: not_approved
+    if_refused: { escalate: "No file was deleted on ${{ parameters.node }}: ${{ run.reason }}", severity: warning }
 
   - id: delete_files
+    title: Delete the files
     run:
       targets: host
       script: |
         set -eu
+        # shellcheck disable=SC3013 # dash, bash and BusyBox all have -ef.
         [ ! "$DIRECTORY" -ef / ] || exit 2
         find "$DIRECTORY/" -xdev -type f -name "$PATTERN" -mmin "+$MINUTES" -delete -print
       env:
         DIRECTORY: ${{ parameters.directory }}
         PATTERN: ${{ parameters.pattern }}
-        MINUTES: ${{ (parameters.older_than + duration('59.999s')).getMinutes() }}
+        MINUTES: ${{ minutes }}
       effect: changes                      # 'wipes' would mean that the node loses its service's data and goes down
       repeat: safe                         # a second run deletes no other files, and a full disk has no room for a receipt
     timeout: 15m
-    if_in_doubt: measure_again
-
+    if_in_doubt: continue
   - id: measure_again
+    title: Measure the file system again
     probe:
       targets: host
       ssh:
@@ -127,62 +140,16 @@ steps:
           - ${{ parameters.directory }}
           - ${{ parameters.max_used_percent }}
     timeout: 30s
-  - id: is_there_room
-    choose:
-      - when: steps.measure_again.results.all(r, r.exit_status == 0)
-        next: announce
-      - otherwise: still_full
-      - if_unknown: still_full
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: info
-      message: >-
-        Deleted ${{ parameters.pattern }} older than ${{ parameters.older_than }} from ${{ parameters.directory }} on
-        ${{ parameters.node }}. Before: ${{ steps.measure.results[0].stdout.trim() }}. Now:
-        ${{ steps.measure_again.results[0].stdout.trim() }}.
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: not_needed
-    finish: { outcome: not_needed, message: "${{ steps.measure.results[0].stdout.trim() }}" }
-
-  - id: not_measured
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        No file was deleted on ${{ parameters.node }}:
-        ${{ steps.measure.results.map(r, r.problem != '' ? r.problem : r.stderr.trim())[0] }}
-    next: stop_here
-  - id: no_files
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        ${{ parameters.directory }} on ${{ parameters.node }} is ${{ steps.measure.results[0].stdout.trim() }}, but no file
-        was found that matches ${{ parameters.pattern }} and is older than ${{ parameters.older_than }}.
-        ${{ steps.list_files.results.map(r, r.problem != '' ? r.problem : r.stderr.trim())[0] }}
-    next: stop_here
-  - id: not_approved
-    notify: { channels: [oncall], severity: warning, message: "No file was deleted on ${{ parameters.node }}: ${{ run.reason }}" }
-  - id: stop_here
-    finish: { outcome: escalated, message: no file was deleted }
-
-  - id: still_full
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
+  - title: The file system has room
+    ensure: steps.measure_again.results.all(r, r.exit_status == 0)
+    else: &still_full
+      escalate: >-
         ${{ parameters.directory }} on ${{ parameters.node }} may still be too full after the cleanup:
         ${{ steps.measure_again.results.map(r, r.problem != '' ? r.problem : r.stdout.trim())[0] }}. Look for other large
         files, and for deleted files that a process still has open.
-  - id: give_up
-    finish: { outcome: escalated, message: the cleanup may not have freed enough space }
-
-on_failure:
-  - id: tell_failure
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: "The cleanup of ${{ parameters.directory }} on ${{ parameters.node }} failed at ${{ run.step }}: ${{ run.reason }}"
+    if_unknown: *still_full
+  - finish:
+      outcome: succeeded
+      message: >-
+        Deleted ${{ parameters.pattern }} older than ${{ parameters.older_than }} from ${{ parameters.directory }} on
+        ${{ parameters.node }}. Before: ${{ usage }}. Now: ${{ steps.measure_again.results[0].stdout.trim() }}.

@@ -20,7 +20,7 @@ cases:
   # ── Detecting the loss ──
   - case: the trigger fires after a minute without a majority
     start: on_trigger
-    expect: { outcome: succeeded, path: [look, is_it_lost, look_at_disks, ..., done] }
+    expect: { outcome: succeeded, path: [look, is_it_lost, look_at_disks, ...] }
 
   - case: the controllers have a leader
     timeline: [{ at: 5s, start: controller1 }]
@@ -29,7 +29,7 @@ cases:
         timeline: [{ at: 25s, start: [controller1, controller2] }]
       - row: one is down
         timeline: [{ at: 25s, start: controller1 }]
-    expect: { outcome: not_needed, path: [look, is_it_lost, not_needed], commands: [], notices: [] }
+    expect: { outcome: not_needed, path: [look, is_it_lost, ...], reason: the controllers have a leader, commands: [], notices: [] }
 
   - case: no action is taken on an unknown state
     timeline: [{ at: 25s, start: [controller1, controller2] }]
@@ -42,7 +42,7 @@ cases:
         timeline: [{ at: 26s, kill: controller1 }, { at: 29s, cut: controller2 }]
     expect:
       outcome: escalated
-      path: [look, is_it_lost, cannot_tell, stop_unseen]
+      path: [look, is_it_lost, ...]
       commands: []
       notices: [{ to: oncall, severity: critical, says: the state of some controllers is unknown }]
 
@@ -50,7 +50,7 @@ cases:
     timeline: [{ at: 22s, start: [controller1, controller2] }, { at: 28s, isolate: [controller1, controller2, controller3] }]
     expect:
       outcome: escalated
-      path: [look, is_it_lost, running_without_leader, stop_without_leader]
+      path: [look, is_it_lost, ...]
       commands: []
       notices: [{ severity: critical, says: Check the network }]
 
@@ -60,7 +60,7 @@ cases:
 
   - case: an inventory without controllers
     cluster: { nodes: { controller1: { roles: mirror }, controller2: { roles: mirror }, controller3: { roles: mirror } } }
-    expect: { outcome: failed, path: [look, tell_failure], commands: [] }
+    expect: { outcome: failed, path: [look], commands: [] }
 
   # ── The disks ──
   - case: the down controllers are started, newest log first
@@ -68,10 +68,7 @@ cases:
     durations: { command: { min: 200ms, max: 5s } }
     expect:
       outcome: succeeded
-      path:
-        [look, is_it_lost, look_at_disks, can_it_be_started, who_is_started, may_i_start, look_again, still_lost, copy_logs,
-         start_controllers, start_controller, it_answers, start_controller, it_answers, they_have_a_leader, settle, it_holds,
-         look_at_brokers, announce, done]
+      path: [look, is_it_lost, look_at_disks, ..., may_i_start, look_again, ..., copy_logs, start_controllers, start_controller, it_answers, start_controller, it_answers, they_have_a_leader, ..., it_holds, look_at_brokers, ...]
       commands:
         - controller1: script
         - controller2: script
@@ -84,7 +81,7 @@ cases:
     answers: [{ ssh: metadata-log, on: [controller1, controller2], from: 1s, exit_status: 1, stdout: it was never formatted }]
     expect:
       outcome: escalated
-      path: [..., look_at_disks, can_it_be_started, logs_are_lost, stop_at_lost_logs]
+      path: [..., look_at_disks, ...]
       commands: []
       notices: [{ severity: critical, says: Do not restart brokers or format disks }]
 
@@ -94,7 +91,7 @@ cases:
         answers: [{ ssh: metadata-log, on: [controller1, controller2], from: 1s, exit_status: 2 }]
       - row: two do not respond
         answers: [{ ssh: metadata-log, on: [controller1, controller2], from: 1s, silent: true }]
-    expect: { outcome: escalated, path: [..., look_at_disks, can_it_be_started, cannot_tell, stop_unseen], commands: [] }
+    expect: { outcome: escalated, path: [..., look_at_disks, ...], reason: the state of some controllers is unknown, commands: [] }
 
   # ── The approval ──
   - case: without an approval nothing is started
@@ -104,7 +101,7 @@ cases:
       - row: nobody answers
         people: { ada: { answer: never } }
         expect: { ends_after: 15m }
-    expect: { outcome: escalated, path: [..., may_i_start, hand_over, give_up], commands: [] }
+    expect: { outcome: escalated, path: [..., may_i_start, ...], reason: Do not restart any broker of, commands: [] }
 
   - case: the checks are repeated after the approval
     table:
@@ -112,14 +109,14 @@ cases:
         timeline: [{ at: 1m, start: controller1 }]
         expect:
           outcome: not_needed
-          path: [..., look_again, still_lost, came_back, nothing_to_do]
+          path: [..., look_again, ...]
           notices: [{ severity: warning, says: No action taken }]
       - row: one becomes unreachable
         timeline: [{ at: 1m, cut: controller1 }]
-        expect: { outcome: escalated, path: [..., look_again, still_lost, cannot_tell, stop_unseen] }
+        expect: { outcome: escalated, path: [..., look_again, ...], reason: the state of some controllers is unknown }
       - row: one came back, and the majority is still down
         timeline: [{ at: 25s, kill: controller3 }, { at: 1m, start: controller1 }]
-        expect: { outcome: escalated, path: [..., look_again, still_lost, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., look_again, ...], reason: Check the network between them }
     expect: { commands: [] }
 
   # ── Failing commands ──
@@ -127,19 +124,19 @@ cases:
     table:
       - row: the backup fails
         commands: [{ on: controller2, step: copy_logs, fails: always }]
-        expect: { path: [..., copy_logs, hand_over, give_up] }
+        expect: { path: [..., copy_logs, ...] }
       - row: the backup hangs
         commands: [{ on: controller2, step: copy_logs, hangs: always }]
-        expect: { path: [..., copy_logs, hand_over, give_up] }
+        expect: { path: [..., copy_logs, ...] }
       - row: a start fails
         commands: [{ on: controller2, do: start, fails: always }]
-        expect: { path: [..., start_controllers, start_controller, hand_over, give_up] }
+        expect: { path: [..., start_controllers, start_controller, ...] }
       - row: a start hangs
         commands: [{ on: controller2, do: start, hangs: always }]
-        expect: { path: [..., start_controllers, start_controller, hand_over, give_up] }
+        expect: { path: [..., start_controllers, start_controller, ...] }
       - row: a started controller does not respond
         timeline: [{ at: 2m33s, kill: controller2 }]
-        expect: { path: [..., start_controllers, start_controller, it_answers, hand_over, give_up] }
+        expect: { path: [..., start_controllers, start_controller, it_answers, ...] }
     expect:
       outcome: escalated
       notices: [..., { to: oncall, severity: critical, says: Do not restart any broker }]
@@ -148,10 +145,10 @@ cases:
     table:
       - row: no leader is elected
         timeline: [{ at: 2m45s, kill: [controller2, controller3] }]
-        expect: { path: [..., they_have_a_leader, hand_over, give_up] }
+        expect: { path: [..., they_have_a_leader, ...], reason: Do not restart any broker of }
       - row: the leader is lost again
         timeline: [{ at: 4m, kill: [controller2, controller3] }]
-        expect: { path: [..., they_have_a_leader, settle, it_holds, hand_over, give_up] }
+        expect: { path: [..., they_have_a_leader, ..., it_holds, ...], reason: Do not restart any broker of }
     expect: { outcome: escalated }
 
   - case: failed brokers are reported but not touched
@@ -160,7 +157,7 @@ cases:
         timeline: [{ at: 1m, kill: kafka2 }]
       - row: there is none
         cluster: { brokers: 0 }
-    expect: { outcome: succeeded, path: [..., look_at_brokers, announce, done] }
+    expect: { outcome: succeeded, path: [..., look_at_brokers, ...] }
 
 cannot_be_walked:
   - { step: start_controllers, on: skipped, because: a majority with logs and a majority that is down always overlap }

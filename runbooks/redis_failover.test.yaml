@@ -47,7 +47,7 @@ cases:
         commands: [{ step: fence_host, hangs: always }]
       - row: its result is lost
         commands: [{ step: fence_host, doubtful: always }]
-    expect: { outcome: escalated, path: [..., fence_host, hand_over, give_up] }
+    expect: { outcome: escalated, path: [..., fence_host, ...], reason: No replica was promoted }
 
   - case: a single replica is promoted
     cluster: { nodes: { redis2: { roles: web } } }
@@ -75,19 +75,19 @@ cases:
         expect: { notices: ["redis2: primary"] }
       - row: a replica is unreachable
         timeline: [{ at: 2s, cut: redis2 }]
-        expect: { path: [..., not_all_replicas, give_up] }
+        expect: { reason: every other server must be a replica }
       - row: the replicas follow different primaries
         answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "other:6379", from: 1s }]
-        expect: { path: [..., links_are_down, hand_over, give_up] }
+        expect: { path: [..., links_are_down, ...], reason: No replica was promoted }
       - row: the approver denies it
         people: { ada: { answer: deny } }
-        expect: { path: [..., may_i, hand_over, give_up] }
+        expect: { path: [..., may_i, ...], reason: No replica was promoted }
       - row: the approval times out
         people: { ada: { answer: never } }
-        expect: { path: [..., may_i, hand_over, give_up] }
+        expect: { path: [..., may_i, ...], reason: No replica was promoted }
       - row: the primary returns before the approval
         timeline: [{ at: 40s, start: redis1 }]
-        expect: { path: [..., is_it_still_gone, still_running, give_up] }
+        expect: { reason: so there would be two primaries }
     expect: { outcome: escalated, commands: [] }
 
   - case: no replica is promoted unless the old primary has stopped
@@ -109,13 +109,13 @@ cases:
         timeline: [{ at: 88s, start: redis1 }]
       - row: another replica has more data now
         answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 300, from: 40s }]
-        expect: { path: [..., replicas_changed, give_up] }
+        expect: { reason: the replicas have changed since the approval }
       - row: another replica was promoted in the meantime
         answers: [{ redis: main, on: redis2, role: primary, from: 40s }]
-        expect: { path: [..., replicas_changed, give_up] }
+        expect: { reason: the replicas have changed since the approval }
       - row: a replica has become unreachable
         timeline: [{ at: 40s, cut: redis2 }]
-        expect: { path: [..., replicas_changed, give_up] }
+        expect: { reason: the replicas have changed since the approval }
     expect: { outcome: escalated, commands: [{ redis1: stop redis }, { redis1: script }] }
 
   - case: a command of the failover does not succeed
@@ -133,4 +133,4 @@ cases:
     expect: { outcome: failed, notices: [..., { severity: critical, says: A replica may have been promoted }] }
 
 cannot_be_walked:
-  - { step: can_it_be_fenced, on: if_unknown, because: parameters and settings are always known }
+  - { step: can_be_fenced, on: "false", because: a primary that answers has already ended the run }

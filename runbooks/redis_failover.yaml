@@ -36,218 +36,191 @@ properties:
   - every_path: { ends_within: 1h5m }      # the deadline, plus the time to send the notification
   - possible: { ends: succeeded }
 
+report_to: [oncall]
 steps:
-  - id: which_replicas
-    set: { replicas: "servers.filter(n, n.name != parameters.primary)" }
+  - title: Check that the primary is gone
+    steps:
+      - id: look_at_primary
+        title: Connect to the primary
+        probe: { targets: old_primary, expect_targets: 1, redis: &login { user: default, password: "${REDIS_PASSWORD}" } }
+      - title: Does the primary accept connections?
+        if: steps.look_at_primary.results.exists(r, r.answered)
+        then: &still_running
+          - finish:
+              outcome: escalated
+              severity: warning
+              message: "No replica was promoted: ${{ parameters.primary }} accepts connections, so there would be two primaries."
+        if_unknown: continue
+      - id: can_be_fenced
+        title: The primary is known to be down, or can be fenced
+        ensure: >-
+          steps.look_at_primary.results.all(r, !r.answered)
+          || parameters.primary_is_fenced || settings.redis_fence_program != ''
+        if_unknown:
+          escalate: >-
+            No replica was promoted: the state of ${{ parameters.primary }} is unknown, and it may still accept writes
+            (${{ steps.look_at_primary.results[0].problem }}). If its host is unreachable, power it off and run again
+            with --param primary_is_fenced=true.
 
-  # ── Check that the primary is gone ──
-  - id: look_at_primary
-    probe: { targets: old_primary, expect_targets: 1, redis: { user: default, password: "${REDIS_PASSWORD}" } }
-  - id: is_it_gone
-    choose:
-      - when: steps.look_at_primary.results.all(r, !r.answered)
-        next: look
-      - otherwise: still_running
-      - if_unknown: can_it_be_fenced
-  - id: can_it_be_fenced
-    choose:
-      - when: parameters.primary_is_fenced || settings.redis_fence_program != ''
-        next: look
-      - otherwise: may_be_running
-      - if_unknown: may_be_running
+  - title: Choose the replica
+    steps:
+      - title: Select the other servers
+        set: { replicas: "servers.filter(n, n.name != parameters.primary)" }
+      - id: look
+        title: Read the state of the other servers
+        probe: { targets: replicas, redis: *login }
+      - title: Every other server is a replica   # a silent one may be a primary, or have the most data
+        ensure: steps.look.results.all(r, r.role == 'replica' && !r.loading)
+        else: &not_all_replicas
+          escalate: >-
+            No replica was promoted: every other server must be a replica that has loaded its data. Found:
+            ${{ steps.look.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.loading ? 'loading' : r.role)) }}
+        if_unknown: *not_all_replicas
+      - id: links_are_down
+        title: Wait until every replica has lost the same primary
+        wait:
+          targets: replicas
+          redis: *login
+          until: results.all(r, !r.link_up && r.primary_address == results[0].primary_address)
+          every: 1s
+          consecutive: 2
+        timeout: 90s                       # a replica notices a silent primary after repl-timeout, 60s by default
+        if_timed_out: &not_promoted { escalate: "No replica was promoted. Stopped at ${{ run.step }}: ${{ run.reason }}" }
+      - title: Select the replica with the most data
+        set:
+          chosen: "[steps.links_are_down.results.sortBy(r, -r.offset)[0].target]"
+          others: steps.links_are_down.results.sortBy(r, -r.offset).slice(1, size(replicas)).map(r, r.target)
+      - id: may_i
+        title: Promote the replica?
+        approve:
+          message: >-
+            Promote ${{ chosen[0].name }} in place of ${{ parameters.primary }}, which
+            ${{ parameters.primary_is_fenced ? 'the requester says is fenced' : 'will be stopped, or powered off if it is unreachable' }}?
+            The replicas have lost their link to ${{ steps.links_are_down.results[0].primary_address }}. Their offsets:
+            ${{ steps.links_are_down.results.map(r, '%s %d'.format([r.target.name, r.offset])) }}. Writes that did not
+            reach ${{ chosen[0].name }} are lost.
+          from: [role:sre]
+          timeout: 15m
+          on_timeout: refused
+          channels: [oncall]
+        if_refused: *not_promoted
 
-  # ── Choose the replica ──
-  - id: look
-    probe: { targets: replicas, redis: { user: default, password: "${REDIS_PASSWORD}" } }
-  - id: are_all_replicas
-    choose:
-      - when: steps.look.results.all(r, r.role == 'replica' && !r.loading)
-        next: links_are_down
-      - otherwise: not_all_replicas
-      - if_unknown: not_all_replicas       # the silent one may be a primary, or have the most data
-  - id: links_are_down
-    title: Wait until every replica has lost the same primary
-    wait:
-      targets: replicas
-      redis: { user: default, password: "${REDIS_PASSWORD}" }
-      until: results.all(r, !r.link_up && r.primary_address == results[0].primary_address)
-      every: 1s
-      consecutive: 2
-    timeout: 90s                           # a replica notices a silent primary after repl-timeout, 60s by default
-    if_timed_out: hand_over
-  - id: choose_replica
-    set:
-      chosen: "[steps.links_are_down.results.sortBy(r, -r.offset)[0].target]"
-      others: steps.links_are_down.results.sortBy(r, -r.offset).slice(1, size(replicas)).map(r, r.target)
+  - title: Keep the old primary down
+    if_failed: *not_promoted
+    steps:
+      - id: look_again_at_primary
+        title: Connect to the primary after the approval
+        probe: { targets: old_primary, redis: *login }
+      - title: Does the primary accept connections now?
+        if: steps.look_again_at_primary.results.all(r, r.answered)
+        then: *still_running
+        if_unknown:
+          - id: announce_fence
+            title: Announce the fence
+            notify:
+              channels: [oncall]
+              severity: warning
+              message: "${{ parameters.primary }} still does not answer. Its host must be fenced before ${{ chosen[0].name }} is promoted."
+            next: fence_host
+      - title: Must its service be stopped?
+        if: "!parameters.primary_is_fenced"
+        then:
+          - id: stop_primary
+            title: Keep the service manager from restarting the old primary
+            run: { targets: old_primary, service: redis, do: stop }
+            timeout: 2m
+            verify: { tcp: { port: main }, expect: "!result.open" }
+            if_in_doubt: *not_promoted
+          - id: demote_primary
+            title: Make the old primary start as a replica, for example after a reboot
+            run:
+              targets: old_primary
+              script: |
+                set -eu
+                [ -f "$FILE" ] || { echo "$FILE does not exist; check the setting redis_config_file" >&2; exit 1; }
+                printf '\nreplicaof %s %s\n' "$HOST" "$PORT" >>"$FILE"
+              env: { FILE: "${{ settings.redis_config_file }}", HOST: "${{ chosen[0].host }}", PORT: "${{ chosen[0].ports.main }}" }
+              effect: fences
+            timeout: 30s
+            verify: { tcp: { port: main }, expect: "!result.open" }
+        else:
+          - id: fence_host
+            title: Power off the old primary's host, unless the requester has fenced it
+            run:
+              local: true
+              script: |
+                set -eu
+                [ "$IS_FENCED" != true ] || exit 0
+                [ -n "$PROGRAM" ] || { echo "$NODE does not answer, and the setting redis_fence_program is empty" >&2; exit 1; }
+                "$PROGRAM" "$NODE"
+              env: { IS_FENCED: "${{ parameters.primary_is_fenced }}", PROGRAM: "${{ settings.redis_fence_program }}", NODE: "${{ parameters.primary }}" }
+              effect: fences
+            timeout: 5m
+            if_in_doubt: *not_promoted
 
-  - id: may_i
-    title: Promote the replica?
-    approve:
-      message: >-
-        Promote ${{ chosen[0].name }} in place of ${{ parameters.primary }}, which
-        ${{ parameters.primary_is_fenced ? 'the requester says is fenced' : 'will be stopped, or powered off if it is unreachable' }}?
-        The replicas have lost their link to ${{ steps.links_are_down.results[0].primary_address }}. Their offsets:
-        ${{ steps.links_are_down.results.map(r, '%s %d'.format([r.target.name, r.offset])) }}. Writes that did not
-        reach ${{ chosen[0].name }} are lost.
-      from: [role:sre]
-      timeout: 15m
-      on_timeout: refused
-      channels: [oncall]
-    if_refused: hand_over
-
-  # ── Check again, because the approval takes time, and keep the old primary down ──
-  - id: look_again_at_primary
-    probe: { targets: old_primary, redis: { user: default, password: "${REDIS_PASSWORD}" } }
-  - id: is_it_still_gone
-    choose:
-      - when: steps.look_again_at_primary.results.all(r, !r.answered) && !parameters.primary_is_fenced
-        next: stop_primary
-      - when: steps.look_again_at_primary.results.all(r, r.answered)
-        next: still_running
-      - otherwise: fence_host
-      - if_unknown: announce_fence
-  - id: stop_primary
-    title: Keep the service manager from restarting the old primary
-    run: { targets: old_primary, service: redis, do: stop }
-    timeout: 2m
-    verify: { tcp: { port: main }, expect: "!result.open" }
-    if_failed: hand_over
-    if_in_doubt: hand_over
-  - id: demote_primary
-    title: Make the old primary start as a replica, for example after a reboot
-    run:
-      targets: old_primary
-      script: |
-        set -eu
-        [ -f "$FILE" ] || { echo "$FILE does not exist; check the setting redis_config_file" >&2; exit 1; }
-        printf '\nreplicaof %s %s\n' "$HOST" "$PORT" >>"$FILE"
-      env: { FILE: "${{ settings.redis_config_file }}", HOST: "${{ chosen[0].host }}", PORT: "${{ chosen[0].ports.main }}" }
-      effect: fences
-    timeout: 30s
-    verify: { tcp: { port: main }, expect: "!result.open" }
-    next: look_again
-    if_failed: hand_over
-  - id: announce_fence
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: "${{ parameters.primary }} still does not answer. Its host must be fenced before ${{ chosen[0].name }} is promoted."
-  - id: fence_host
-    title: Power off the old primary's host, unless the requester has fenced it
-    run:
-      local: true
-      script: |
-        set -eu
-        [ "$IS_FENCED" != true ] || exit 0
-        [ -n "$PROGRAM" ] || { echo "$NODE does not answer, and the setting redis_fence_program is empty" >&2; exit 1; }
-        "$PROGRAM" "$NODE"
-      env: { IS_FENCED: "${{ parameters.primary_is_fenced }}", PROGRAM: "${{ settings.redis_fence_program }}", NODE: "${{ parameters.primary }}" }
-      effect: fences
-    timeout: 5m
-    if_failed: hand_over
-    if_in_doubt: hand_over
-  - id: look_again
-    probe: { targets: replicas, redis: { user: default, password: "${REDIS_PASSWORD}" } }
-  - id: is_it_still_the_best
-    choose:
-      - when: >-
+  - title: Fail over
+    steps:
+      - id: look_again
+        title: Read the state of the replicas again
+        probe: { targets: replicas, redis: *login }
+      - title: The chosen replica still has the most data
+        ensure: >-
           steps.look_again.results.all(r, r.role == 'replica' && !r.loading && !r.link_up)
           && steps.look_again.results.sortBy(r, -r.offset)[0].target == chosen[0]
-        next: promote
-      - otherwise: replicas_changed
-      - if_unknown: replicas_changed
-
-  # ── Fail over ──
-  - id: promote
-    run:
-      targets: chosen
-      script: |
-        set -eu
-        [ -z "$PASSWORD" ] || export REDISCLI_AUTH="$PASSWORD"
-        reply=$(redis-cli -h "$HOST" -p "$PORT" REPLICAOF NO ONE)
-        case $reply in OK*) ;; *) echo "$reply" >&2; exit 1 ;; esac
-        # Otherwise a restart would make it a replica of the old primary again.
-        reply=$(redis-cli -h "$HOST" -p "$PORT" CONFIG REWRITE)
-        case $reply in OK* | *'without a config file'*) ;; *) echo "promoted, but CONFIG REWRITE failed: $reply" >&2; exit 1 ;; esac
-      env: { HOST: "${{ target.host }}", PORT: "${{ target.ports.main }}", PASSWORD: "${{ settings.redis_password }}" }
-      effect: promotes
-    timeout: 30s
-    verify: { redis: { user: default, password: "${REDIS_PASSWORD}" }, expect: result.role == 'primary' }
-  - id: follow
-    title: Point the other replicas at the new primary
-    when: size(others) > 0
-    run:
-      targets: others
-      script: |
-        set -eu
-        [ -z "$PASSWORD" ] || export REDISCLI_AUTH="$PASSWORD"
-        reply=$(redis-cli -h "$HOST" -p "$PORT" REPLICAOF "$PRIMARY_HOST" "$PRIMARY_PORT")
-        case $reply in OK*) ;; *) echo "$reply" >&2; exit 1 ;; esac
-        reply=$(redis-cli -h "$HOST" -p "$PORT" CONFIG REWRITE)
-        case $reply in OK* | *'without a config file'*) ;; *) echo "CONFIG REWRITE: $reply" >&2; exit 1 ;; esac
-      env:
-        HOST: ${{ target.host }}
-        PORT: ${{ target.ports.main }}
-        PASSWORD: ${{ settings.redis_password }}
-        PRIMARY_HOST: ${{ chosen[0].host }}
-        PRIMARY_PORT: ${{ chosen[0].ports.main }}
-      effect: changes
-    timeout: 10m
-    verify: { redis: { user: default, password: "${REDIS_PASSWORD}" }, expect: result.link_up }
-
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        ${{ chosen[0].name }} is the Redis primary now. Point the clients at it. ${{ parameters.primary }}
-        ${{ steps.demote_primary.succeeded ? 'is down, and its configuration has' : 'must not start before its configuration has' }}
-        'replicaof ${{ chosen[0].host }} ${{ chosen[0].ports.main }}'.
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: still_running
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: "No replica was promoted: ${{ parameters.primary }} accepts connections, so there would be two primaries."
-    next: give_up
-  - id: may_be_running
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        No replica was promoted: the state of ${{ parameters.primary }} is unknown, and it may still accept writes
-        (${{ steps.look_at_primary.results[0].problem }}). If its host is unreachable, power it off and run again
-        with --param primary_is_fenced=true.
-    next: give_up
-  - id: not_all_replicas
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        No replica was promoted: every other server must be a replica that has loaded its data. Found:
-        ${{ steps.look.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.loading ? 'loading' : r.role)) }}
-    next: give_up
-  - id: replicas_changed
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        No replica was promoted: the replicas have changed since the approval was requested, or one does not answer.
-        ${{ parameters.primary }} stays down${{ steps.demote_primary.succeeded ? ", and its configuration has a new 'replicaof' line" : '' }}.
-        Run the failover again.
-    next: give_up
-  - id: hand_over
-    notify: { channels: [oncall], severity: critical, message: "No replica was promoted. Stopped at ${{ run.step }}: ${{ run.reason }}" }
-  - id: give_up
-    finish: { outcome: escalated, message: no replica was promoted }
+        else: &replicas_changed
+          escalate: >-
+            No replica was promoted: the replicas have changed since the approval was requested, or one does not answer.
+            ${{ parameters.primary }} stays down${{ steps.demote_primary.succeeded ? ", and its configuration has a new 'replicaof' line" : '' }}.
+            Run the failover again.
+        if_unknown: *replicas_changed
+      - id: promote
+        title: Promote the replica
+        run:
+          targets: chosen
+          script: |
+            set -eu
+            [ -z "$PASSWORD" ] || export REDISCLI_AUTH="$PASSWORD"
+            reply=$(redis-cli -h "$HOST" -p "$PORT" REPLICAOF NO ONE)
+            case $reply in OK*) ;; *) echo "$reply" >&2; exit 1 ;; esac
+            # Otherwise a restart would make it a replica of the old primary again.
+            reply=$(redis-cli -h "$HOST" -p "$PORT" CONFIG REWRITE)
+            case $reply in OK* | *'without a config file'*) ;; *) echo "promoted, but CONFIG REWRITE failed: $reply" >&2; exit 1 ;; esac
+          env: { HOST: "${{ target.host }}", PORT: "${{ target.ports.main }}", PASSWORD: "${{ settings.redis_password }}" }
+          effect: promotes
+        timeout: 30s
+        verify: { redis: *login, expect: result.role == 'primary' }
+      - id: follow
+        title: Point the other replicas at the new primary
+        when: size(others) > 0
+        run:
+          targets: others
+          script: |
+            set -eu
+            [ -z "$PASSWORD" ] || export REDISCLI_AUTH="$PASSWORD"
+            reply=$(redis-cli -h "$HOST" -p "$PORT" REPLICAOF "$PRIMARY_HOST" "$PRIMARY_PORT")
+            case $reply in OK*) ;; *) echo "$reply" >&2; exit 1 ;; esac
+            reply=$(redis-cli -h "$HOST" -p "$PORT" CONFIG REWRITE)
+            case $reply in OK* | *'without a config file'*) ;; *) echo "CONFIG REWRITE: $reply" >&2; exit 1 ;; esac
+          env:
+            HOST: ${{ target.host }}
+            PORT: ${{ target.ports.main }}
+            PASSWORD: ${{ settings.redis_password }}
+            PRIMARY_HOST: ${{ chosen[0].host }}
+            PRIMARY_PORT: ${{ chosen[0].ports.main }}
+          effect: changes
+        timeout: 10m
+        verify: { redis: *login, expect: result.link_up }
+      - finish:
+          outcome: succeeded
+          severity: warning
+          message: >-
+            ${{ chosen[0].name }} is the Redis primary now. Point the clients at it. ${{ parameters.primary }}
+            ${{ steps.demote_primary.succeeded ? 'is down, and its configuration has' : 'must not start before its configuration has' }}
+            'replicaof ${{ chosen[0].host }} ${{ chosen[0].ports.main }}'.
 
 on_failure:
-  - id: tell_failure
-    notify:
-      channels: [oncall]
-      severity: critical
+  - finish:
+      outcome: failed
       message: >-
         The Redis failover failed at ${{ run.step }}: ${{ run.reason }}. A replica may have been promoted: check the role of
         every server before you start ${{ parameters.primary }}.

@@ -41,12 +41,12 @@ cases:
         answers: [{ http: /health, status: 500, from: 1s }]
       - row: the service crashes again
         timeline: [{ at: 30s, kill: web1 }]
-        expect: { path: [..., still_healthy, tell_failure] }
+        expect: { path: [..., still_healthy] }
     expect:
       outcome: failed
       commands: [{ web1: restart web }]
-      notices: [{ severity: critical, says: The restart of web1 failed }]
+      notices: [{ severity: critical, says: Failed at }]
 
   - case: a node without the role is refused
     parameters: { node: db1 }
-    expect: { outcome: failed, path: [look, tell_failure], commands: [] }
+    expect: { outcome: failed, path: [look], commands: [] }

@@ -37,64 +37,37 @@ properties:
   - every_path: { ends_within: 1h5m }      # the deadline, plus the time to send the notification
   - possible: { ends: succeeded }
 
+report_to: [oncall]
 steps:
   - id: look
-    probe: { targets: chosen, expect_targets: 1, http: { port: main, path: "${{ settings.web_health_path }}" } }
+    title: Check the service
+    probe: { targets: chosen, expect_targets: 1, http: &health { port: main, path: "${{ settings.web_health_path }}" } }
     timeout: 10s
-  - id: is_it_healthy
-    choose:
-      - when: steps.look.results.all(r, !r.answered || r.status >= 500)
-        next: restart
-      - when: steps.look.results.all(r, r.status < 400)
-        next: not_needed
-      - otherwise: wrong_request           # a restart does not fix a wrong path or a missing login
-      - if_unknown: no_response
-
-  - id: restart
-    run: { targets: chosen, service: web, do: restart }
-    timeout: 2m
-    verify: { http: { port: main, path: "${{ settings.web_health_path }}" }, expect: result.status < 400 }
-  - id: settle
-    pause: parameters.settle_time
-  - id: still_healthy
-    wait:
-      targets: chosen
-      http: { port: main, path: "${{ settings.web_health_path }}" }
-      until: result.status < 400
-      every: 2s
-    timeout: 10s
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: info
-      message: "The web service on ${{ parameters.node }} was restarted and is healthy."
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: not_needed
-    finish: { outcome: not_needed, message: "${{ parameters.node }} is healthy" }
-
-  - id: wrong_request
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        ${{ parameters.node }} was not restarted: ${{ settings.web_health_path }} answers with the status
-        ${{ steps.look.results[0].status }}. Check the setting web_health_path.
-    next: give_up
-  - id: no_response
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
+  - title: Does the service answer without a server error?
+    if: steps.look.results.all(r, r.answered && r.status < 500)
+    then:
+      - title: The health check is valid   # a restart does not fix a wrong path or a missing login
+        ensure: steps.look.results.all(r, r.status < 400)
+        else:
+          severity: warning
+          escalate: >-
+            ${{ parameters.node }} was not restarted: ${{ settings.web_health_path }} answers with the status
+            ${{ steps.look.results[0].status }}. Check the setting web_health_path.
+      - finish: { outcome: not_needed, message: "${{ parameters.node }} is healthy" }
+    if_unknown:
+      escalate: >-
         ${{ parameters.node }} was not restarted: its state is unknown (${{ steps.look.results[0].problem }}). The service
         may be stuck, overloaded or unreachable.
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ parameters.node }} was not restarted" }
 
-on_failure:
-  - id: tell_failure
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: "The restart of ${{ parameters.node }} failed at ${{ run.step }}: ${{ run.reason }}"
+  - id: restart
+    title: Restart the service
+    run: { targets: chosen, service: web, do: restart }
+    timeout: 2m
+    verify: { http: *health, expect: result.status < 400 }
+  - title: Let the service settle
+    pause: parameters.settle_time
+  - id: still_healthy
+    title: Check that it is still healthy
+    wait: { targets: chosen, http: *health, until: result.status < 400, every: 2s }
+    timeout: 10s
+  - finish: { outcome: succeeded, message: "The web service on ${{ parameters.node }} was restarted and is healthy." }

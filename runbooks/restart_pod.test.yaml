@@ -41,7 +41,7 @@ cases:
     start: on_trigger
     watch: {}
     timeline: [{ at: 1s, kill: kafka2 }, { at: 3m, start: kafka2 }]
-    expect: { outcome: not_needed, path: [which_node, give_it_time, which_kind, resolved], commands: [], ends_within: 5m }
+    expect: { outcome: not_needed, path: [..., give_it_time, ...], reason: the node has recovered, commands: [], ends_within: 5m }
 
   - case: no pod is restarted that the cluster cannot spare
     table:
@@ -96,8 +96,13 @@ cases:
         commands: [{ step: restart_controller, hangs: always }]
       - row: a broker's does not end
         commands: [{ step: restart_broker, hangs: always }]
-    expect: { outcome: escalated, notices: [{ severity: critical, says: Stopped at restart_ }] }
+    expect: { outcome: escalated, notices: [{ severity: critical, says: Stopped at 'Restart the }] }
 
   - case: a run that exceeds its deadline is reported
     parameters: { only_if_down: true, patience: 4h }
-    expect: { outcome: failed, commands: [], notices: [{ severity: critical, says: Failed at give_it_time }] }
+    expect: { outcome: failed, commands: [], notices: [{ severity: critical, says: Failed at 'Give Kubernetes }] }
+
+cannot_be_walked:
+  - step: every_partition_is_fully_replicated
+    on: unknown
+    because: a simulated broker that accepts connections also reports its partitions

@@ -26,7 +26,6 @@ cases:
     parameters: { node: web1 }
     expect:
       outcome: escalated
-      path: [which_node, which_service, unknown_service, stop_here]
       commands: []
       notices: [{ severity: warning, says: No action taken on web1 }]
 
@@ -34,7 +33,8 @@ cases:
   - case: a member that is serving
     expect:
       outcome: not_needed
-      path: [which_node, which_service, look_at_member, is_the_member_well, not_needed]
+      path: [..., look_at_member, ...]
+      reason: the service is healthy
       commands: []
       notices: []
 
@@ -42,9 +42,7 @@ cases:
     timeline: [{ at: 1s, kill: zk3 }]
     expect:
       outcome: succeeded
-      path:
-        [which_node, which_service, look_at_member, is_the_member_well, keep_evidence, what_next, start_member,
-         member_serves, member_settles, member_still_serves, announce, done]
+      path: [..., look_at_member, ..., keep_evidence, ..., start_member, member_serves, ..., member_still_serves, ...]
       commands: [{ zk3: script }, { zk3: start zookeeper }]
       notices: [{ severity: info, says: is serving again }]
       ends_after: 30s
@@ -59,7 +57,7 @@ cases:
         commands: [{ on: zk3, step: keep_evidence, hangs: 1 }]
       - row: it is in doubt
         commands: [{ on: zk3, step: keep_evidence, doubtful: 1 }]
-    expect: { outcome: succeeded, path: [..., keep_evidence, what_next, start_member, ..., done] }
+    expect: { outcome: succeeded, path: [..., keep_evidence, ..., start_member, ...] }
 
   - case: a member that is not simply down escalates
     table:
@@ -69,7 +67,6 @@ cases:
         timeline: [{ at: 1s, cut: zk3 }]
     expect:
       outcome: escalated
-      path: [..., is_the_member_well, hand_over, give_up]
       commands: []
 
   - case: starting a member does not work
@@ -77,18 +74,18 @@ cases:
     table:
       - row: fails three times
         commands: [{ on: zk3, do: start, fails: always }]
-        expect: { path: [..., start_member, hand_over, give_up] }
+        expect: { path: [..., start_member, escalate] }
       - row: hangs three times
         commands: [{ on: zk3, do: start, hangs: always }]
-        expect: { path: [..., start_member, hand_over, give_up] }
+        expect: { path: [..., start_member, escalate] }
       - row: it crashes again
         timeline: [{ at: 30s, kill: zk3 }]
-        expect: { path: [..., start_member, member_serves, member_settles, member_still_serves, hand_over, give_up] }
-    expect: { outcome: escalated, notices: [{ severity: critical, says: of zk3 }] }
+        expect: { path: [..., start_member, member_serves, ..., member_still_serves, escalate] }
+    expect: { outcome: escalated, notices: [{ severity: critical, says: zk3 }] }
 
   - case: without a quorum no member is started here
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
-    expect: { outcome: escalated, path: [..., what_next, start_member, hand_over, give_up], commands: [{ zk3: script }] }
+    expect: { outcome: escalated, path: [..., start_member, escalate], commands: [{ zk3: script }] }
 
   - case: a member that responds but is not serving is restarted
     # Its data is newer than what the others serve, so it cannot follow them, and a restart does not help.
@@ -97,17 +94,17 @@ cases:
     table:
       - row: the restart does not help
         expect:
-          path: [..., what_next, restart_member, member_serves, hand_over, give_up]
+          path: [..., restart_member, member_serves, escalate]
           commands: [{ zk3: script }, { zk3: restart zookeeper }]
       - row: its command fails
         commands: [{ on: zk3, do: restart, fails: always }]
-        expect: { path: [..., restart_member, hand_over, give_up] }
+        expect: { path: [..., restart_member, escalate] }
       - row: its command hangs
         commands: [{ on: zk3, do: restart, hangs: always }]
-        expect: { path: [..., restart_member, hand_over, give_up] }
+        expect: { path: [..., restart_member, escalate] }
       - row: the others have no quorum without it
         timeline: [{ at: 10s300ms, kill: zk2 }]
-        expect: { path: [..., restart_member, hand_over, give_up], commands: [{ zk3: script }] }
+        expect: { path: [..., restart_member, escalate], commands: [{ zk3: script }] }
     expect: { outcome: escalated }
 
   - case: a member is started while another one is down
@@ -146,8 +143,8 @@ cases:
         expect: { commands: [{ controller3: script }] }
       - row: it crashes again
         timeline: [{ at: 40s, kill: controller3 }]
-        expect: { path: [..., controller_still_serves, hand_over, give_up] }
-    expect: { outcome: escalated, notices: [{ severity: critical, says: of controller3 }] }
+        expect: { path: [..., controller_still_serves, escalate] }
+    expect: { outcome: escalated, notices: [{ severity: critical, says: controller3 }] }
 
   - case: a controller that responds but is not serving is restarted
     cluster: { zookeeper: 0, controllers: 3 }
@@ -159,10 +156,10 @@ cases:
         expect: { outcome: succeeded, commands: [{ controller3: script }, { controller3: restart kafka_controller }] }
       - row: its command fails
         commands: [{ on: controller3, do: restart, fails: always }]
-        expect: { outcome: escalated, path: [..., restart_controller, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., restart_controller, escalate] }
       - row: its command hangs
         commands: [{ on: controller3, do: restart, hangs: always }]
-        expect: { outcome: escalated, path: [..., restart_controller, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., restart_controller, escalate] }
       - row: the others have no quorum without it
         timeline: [{ at: 10s300ms, kill: controller2 }]
         expect: { outcome: escalated, commands: [{ controller3: script }] }
@@ -182,8 +179,8 @@ cases:
     parameters: { node: kafka3 }
     expect:
       outcome: not_needed
-      path:
-        [which_node, which_service, look_at_brokers, is_the_broker_there, does_the_broker_serve, is_the_broker_well, not_needed]
+      path: [..., look_at_brokers, ..., does_the_broker_serve, ...]
+      reason: the service is healthy
       commands: []
 
   - case: a broker that is down is started
@@ -191,15 +188,13 @@ cases:
     timeline: [{ at: 1s, kill: kafka3 }]
     expect:
       outcome: succeeded
-      path:
-        [which_node, which_service, look_at_brokers, is_the_broker_there, keep_evidence, what_next, session_expires, start_broker,
-         broker_settles, broker_still_serves, announce, done]
+      path: [..., look_at_brokers, ..., keep_evidence, ..., session_expires, start_broker, ..., broker_still_serves, ...]
       commands: [{ kafka3: script }, { kafka3: start kafka }]
 
   - case: an unreachable broker is not touched
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, cut: kafka3 }]
-    expect: { outcome: escalated, path: [..., is_the_broker_there, hand_over, give_up], commands: [] }
+    expect: { outcome: escalated, reason: "'Does the broker accept connections?' has no result", commands: [] }
 
   - case: starting a broker does not work
     parameters: { node: kafka3 }
@@ -207,19 +202,19 @@ cases:
     table:
       - row: fails twice
         commands: [{ on: kafka3, do: start, fails: always }]
-        expect: { path: [..., start_broker, hand_over, give_up] }
+        expect: { path: [..., start_broker, escalate] }
       - row: hangs twice
         commands: [{ on: kafka3, do: start, hangs: always }]
-        expect: { path: [..., start_broker, hand_over, give_up] }
+        expect: { path: [..., start_broker, escalate] }
       - row: it crashes again
         timeline: [{ at: 55s, kill: kafka3 }]
-        expect: { path: [..., start_broker, broker_settles, broker_still_serves, hand_over, give_up] }
+        expect: { path: [..., start_broker, ..., broker_still_serves, escalate] }
       - row: the other brokers fail in the meantime
         timeline: [{ at: 10s200ms, kill: [kafka1, kafka2] }]
-        expect: { path: [..., start_broker, hand_over, give_up], commands: [{ kafka3: script }] }
+        expect: { path: [..., start_broker, escalate], commands: [{ kafka3: script }] }
       - row: ZooKeeper has no quorum
         timeline: [{ at: 2s, kill: [zk1, zk2] }]
-        expect: { path: [..., is_the_broker_there, quorum_first, stop_before_quorum], commands: [] }
+        expect: { reason: a node that starts or restarts now, commands: [] }
     expect: { outcome: escalated }
 
   - case: a broker that was just killed is started once its ZooKeeper session has expired
@@ -256,9 +251,7 @@ cases:
     timeline: [{ at: 1s, hang: kafka3 }]
     expect:
       outcome: succeeded
-      path:
-        [which_node, which_service, look_at_brokers, is_the_broker_there, does_the_broker_serve, is_the_broker_well,
-         keep_evidence, what_next, ask_about_broker, restart_broker, broker_settles, broker_still_serves, announce, done]
+      path: [..., look_at_brokers, ..., does_the_broker_serve, ..., keep_evidence, ..., ask_about_broker, restart_broker, ..., broker_still_serves, ...]
       commands: [{ kafka3: script }, { kafka3: restart kafka }]
       ends_after: 5m
 
@@ -267,13 +260,12 @@ cases:
     table:
       - row: another one is down
         timeline: [{ at: 1s, kill: kafka2 }]
-        expect: { path: [..., look_at_brokers, is_the_broker_there, not_this_one, stop_for_others] }
+        expect: { path: [..., look_at_brokers, ...] }
       - row: all are down
         timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
-        expect: { path: [..., look_at_brokers, is_the_broker_there, not_this_one, stop_for_others] }
+        expect: { path: [..., look_at_brokers, ...] }
       - row: it is serving, and partitions are under-replicated
         answers: [{ kafka: { under_replicated: 4, offline: 0 } }]
-        expect: { path: [..., is_the_broker_well, not_this_one, stop_for_others] }
     expect: { outcome: escalated, commands: [], notices: [{ severity: critical, says: cascade_failure }] }
 
   - case: a broker of a cluster without ZooKeeper
@@ -295,12 +287,12 @@ cases:
   - case: success is not reported for a broker that accepts connections but never responds
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, kill: kafka3 }, { at: 55s, hang: kafka3 }]
-    expect: { outcome: escalated, path: [..., start_broker, broker_settles, broker_still_serves, hand_over, give_up] }
+    expect: { outcome: escalated, path: [..., start_broker, ..., broker_still_serves, escalate] }
 
   - case: a broker that fails between two probes needs an approval
     parameters: { node: kafka3 }
     timeline: [{ at: 10s15ms, kill: kafka3 }]
-    expect: { outcome: succeeded, path: [..., is_the_broker_well, keep_evidence, what_next, ask_about_broker, restart_broker, ..., done] }
+    expect: { outcome: succeeded, path: [..., keep_evidence, ..., ask_about_broker, restart_broker, ...] }
 
   - case: a broker that responds is not restarted
     parameters: { node: kafka3 }
@@ -308,19 +300,19 @@ cases:
     table:
       - row: denied
         people: { ada: { answer: deny } }
-        expect: { path: [..., ask_about_broker, hand_over, give_up], commands: [{ kafka3: script }] }
+        expect: { path: [..., ask_about_broker, escalate], commands: [{ kafka3: script }] }
       - row: nobody answers
         people: { ada: { answer: never } }
-        expect: { path: [..., ask_about_broker, hand_over, give_up], commands: [{ kafka3: script }], ends_after: 30m }
+        expect: { path: [..., ask_about_broker, escalate], commands: [{ kafka3: script }], ends_after: 30m }
       - row: another broker fails during the approval
         timeline: [{ at: 2m, kill: kafka2 }]
-        expect: { path: [..., restart_broker, hand_over, give_up], commands: [{ kafka3: script }] }
+        expect: { path: [..., restart_broker, escalate], commands: [{ kafka3: script }] }
       - row: its command fails
         commands: [{ on: kafka3, do: restart, fails: always }]
-        expect: { path: [..., restart_broker, hand_over, give_up] }
+        expect: { path: [..., restart_broker, escalate] }
       - row: its command hangs
         commands: [{ on: kafka3, do: restart, hangs: always }]
-        expect: { path: [..., restart_broker, hand_over, give_up] }
+        expect: { path: [..., restart_broker, escalate] }
     expect: { outcome: escalated }
 
   - case: a start is in doubt, and no operator settles it
@@ -328,10 +320,11 @@ cases:
     commands: [{ on: zk3, do: start, doubtful: always }]
     expect:
       outcome: failed
-      path: [..., start_member, tell_failure]
+      path: [..., start_member]
       ends_after: 2h
 
 cannot_be_walked:
-  - { step: which_service, on: if_unknown, because: the roles of every node are always known }
+  - step: are_its_partitions_healthy
+    on: unknown
+    because: a simulated broker that serves also reports its partitions
   - { step: look_at_member, on: refused, because: two nodes cannot have one name }
-  - { step: what_next, on: if_unknown, because: the earlier choices have already established its conditions }

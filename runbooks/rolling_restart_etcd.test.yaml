@@ -50,11 +50,11 @@ cases:
     expect:
       outcome: failed
       commands: [{ etcd1: restart etcd }]
-      notices: [..., { severity: critical, says: No further member }]
+      notices: [..., { severity: critical, says: Failed at }]
 
   - case: a cluster of two is not touched
     cluster: { nodes: { etcd3: { roles: web } } }
-    expect: { outcome: failed, path: [look, tell_failure], commands: [] }
+    expect: { outcome: failed, path: [look], commands: [] }
 
 cannot_be_walked:
   - { step: roll, on: [skipped, refused], because: is_it_whole leads here only if every member's role is known }

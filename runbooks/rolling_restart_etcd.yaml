@@ -15,6 +15,11 @@ settings:
 targets:
   members: { role: etcd }
 
+define:
+  endpoint: "(target.host.contains(':') ? '[' + target.host + ']' : target.host) + ':' + string(target.ports.main)"
+  is_leader: r.exit_status == 10
+  leader_last: steps.look.results.sortBy(r, is_leader).map(r, r.target)
+
 autonomy: observe                          # a planned change, never triggered automatically
 deadline: 4h
 locks: [etcd]
@@ -29,9 +34,10 @@ properties:
   - every_path: { ends_within: 4h5m }      # the deadline, plus the time to send the notification
   - possible: { ends: succeeded }
 
+report_to: [oncall]
 steps:
   - id: look
-    title: Find the leader, and check that every member is healthy
+    title: Find the leader, and check each member's health
     probe:
       targets: members
       expect_targets: 3..9                 # a smaller cluster loses its quorum at any restart
@@ -48,75 +54,38 @@ steps:
             [ "$(field Leader)" != "$(field MemberID)" ] || exit 10
           - etcd-role
           - ${{ settings.etcdctl }}
-          - "${{ target.host.contains(':') ? '[' + target.host + ']' : target.host }}:${{ target.ports.main }}"
+          - ${{ endpoint }}
     timeout: 30s
-  - id: is_it_whole
-    choose:
-      - when: >-
-          steps.look.results.all(r, r.exit_status == 0 || r.exit_status == 10)
-          && steps.look.results.exists_one(r, r.exit_status == 10)
-        next: announce_start
-      - otherwise: not_whole               # restarting a member of a degraded cluster can lose the quorum
-      - if_unknown: not_whole
-
+  - title: The cluster has a leader and only healthy members   # restarting a member of a degraded one can lose the quorum
+    ensure: steps.look.results.all(r, r.exit_status == 0 || is_leader) && steps.look.results.exists_one(r, is_leader)
+    else: &not_whole
+      severity: warning
+      escalate: >-
+        No etcd member was restarted: the cluster must have one leader and only healthy members. Found:
+        ${{ steps.look.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : is_leader ? 'leader' :
+        r.exit_status == 0 ? 'follower' : r.stderr.trim().split('\n').filter(line, !line.startsWith('{')).join('; '))) }}
+    if_unknown: *not_whole
   - id: announce_start
-    notify:
-      channels: [oncall]
-      severity: info
-      message: >-
-        Restarting the etcd members, the leader last: ${{ steps.look.results.sortBy(r, r.exit_status == 10).map(r, r.target) }}
+    title: Announce the restart
+    notify: { channels: [oncall], message: "Restarting the etcd members, the leader last: ${{ leader_last }}" }
 
   - id: roll
-    for_each:
-      as: member
-      in: steps.look.results.sortBy(r, r.exit_status == 10).map(r, r.target)
-      serial: 1
-      stop_after_failures: 1
+    title: Restart each member
+    for_each: { as: member, in: leader_last }
     steps:
       - id: restart_member
-        run: { targets: "[member]", service: etcd, do: restart }
+        title: Restart the member
+        run: { targets: member, service: etcd, do: restart }
         require: members.all(n, n.serving)
         timeout: 2m
       - id: it_is_back
         title: Wait until all members are healthy again
         wait:
-          targets: "[member]"
-          ssh:
-            command:
-              - ${{ settings.etcdctl }}
-              - --endpoints
-              - "${{ target.host.contains(':') ? '[' + target.host + ']' : target.host }}:${{ target.ports.main }}"
-              - endpoint
-              - health
-              - --cluster
+          targets: member
+          ssh: { command: ["${{ settings.etcdctl }}", --endpoints, "${{ endpoint }}", endpoint, health, --cluster] }
           until: result.exit_status == 0 && members.all(n, n.serving)
           every: 1s
         timeout: 5m
-      - id: let_clients_return
+      - title: Let the clients return
         pause: parameters.between
-
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: info
-      message: "All ${{ size(members) }} etcd members were restarted in ${{ run.elapsed }}."
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: not_whole
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        No etcd member was restarted: the cluster must have one leader and only healthy members. Found:
-        ${{ steps.look.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.exit_status == 10 ? 'leader' :
-        r.exit_status == 0 ? 'follower' : r.stderr.trim().split('\n').filter(line, !line.startsWith('{')).join('; '))) }}
-  - id: stop_here
-    finish: { outcome: escalated, message: some members may not be healthy }
-
-on_failure:
-  - id: tell_failure
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: "The rolling restart of etcd stopped at ${{ run.step }}: ${{ run.reason }}. No further member will be restarted."
+  - finish: { outcome: succeeded, message: "All ${{ size(members) }} etcd members were restarted in ${{ run.elapsed }}." }

@@ -14,19 +14,14 @@ cases:
     durations: { start_broker: { min: 20s, max: 4m }, catch_up: { min: 10s, max: 3m } }
     expect:
       outcome: succeeded
-      path:
-        [look, is_it_whole, is_anything_moved, is_there_a_spare, nothing_is_moved, roll,
-         everything_in_sync, restart_broker, it_is_in_sync, let_clients_return, clients_are_served,
-         everything_in_sync, restart_broker, it_is_in_sync, let_clients_return, clients_are_served,
-         everything_in_sync, restart_broker, it_is_in_sync, let_clients_return, clients_are_served,
-         announce, done]
+      path: [look, ..., nothing_is_moved, roll, everything_in_sync, restart_broker, it_is_in_sync, ..., clients_are_served, everything_in_sync, restart_broker, it_is_in_sync, ..., clients_are_served, everything_in_sync, restart_broker, it_is_in_sync, ..., clients_are_served, ...]
       # kafka1 is the controller.
       commands: [{ kafka2: restart kafka }, { kafka3: restart kafka }, { kafka1: restart kafka }]
       notices: [{ to: oncall, severity: info, says: the controller last }, { severity: info, says: All 3 brokers }]
 
   - case: with two brokers each restart would leave partitions with one replica
     cluster: { brokers: 2, zookeeper: 3 }
-    expect: { outcome: failed, reason: expected were 3 to 1000, path: [look, tell_failure], commands: [] }
+    expect: { outcome: failed, reason: expected were 3 to 1000, path: [look], commands: [] }
 
   - case: an unhealthy cluster is not touched
     table:
@@ -41,7 +36,6 @@ cases:
         answers: [{ kafka: { under_replicated: 3, offline: 0 } }]
     expect:
       outcome: escalated
-      path: [look, is_it_whole, not_whole, stop_here]
       commands: []
       notices: [{ severity: warning, says: No broker of practice was restarted }]
 
@@ -49,7 +43,6 @@ cases:
     answers: [{ kafka: { reassigning: 2 } }]
     expect:
       outcome: escalated
-      path: [look, is_it_whole, is_anything_moved, being_moved, stop_for_the_move]
       commands: []
       notices: [{ says: 2 partitions are being moved }]
 
@@ -60,7 +53,7 @@ cases:
         timeline: [{ at: 1s, isolate: [controller1, controller2, controller3] }]
       - row: ZooKeeper
         timeline: [{ at: 1s, kill: [zk1, zk2] }]
-    expect: { outcome: escalated, path: [..., not_checked, stop_unchecked], commands: [] }
+    expect: { outcome: escalated, reason: and the probe's user needs DESCRIBE on, commands: [] }
 
   - case: the rolling restart works in every mode
     table:
@@ -80,37 +73,37 @@ cases:
 
   - case: an inventory without brokers
     cluster: { brokers: 0, zookeeper: 3 }
-    expect: { outcome: failed, path: [look, tell_failure], commands: [] }
+    expect: { outcome: failed, path: [look], commands: [] }
 
   # ── The rolling restart ──
   - case: the run stops at the first broker that does not come back
     table:
       - row: its command fails
         commands: [{ on: kafka3, do: restart, fails: always }]
-        expect: { path: [..., "roll[1]/restart_broker", hand_over, give_up] }
+        expect: { path: [..., "roll[1]/restart_broker", escalate] }
       - row: its command hangs
         commands: [{ on: kafka3, do: restart, hangs: always }]
-        expect: { path: [..., "roll[1]/restart_broker", hand_over, give_up] }
+        expect: { path: [..., "roll[1]/restart_broker", escalate] }
       - row: it does not serve again
         timeline: [{ at: 3m20s, kill: kafka3 }]
-        expect: { path: [..., "roll[1]/restart_broker", hand_over, give_up] }
+        expect: { path: [..., "roll[1]/restart_broker", escalate] }
       - row: its replicas do not catch up
         durations: { catch_up: 40m }
         expect:
-          path: [..., "roll[0]/restart_broker", "roll[0]/it_is_in_sync", hand_over, give_up]
+          path: [..., "roll[0]/restart_broker", "roll[0]/it_is_in_sync", escalate]
           commands: [{ kafka2: restart kafka }]
     expect:
       outcome: escalated
       commands: [{ kafka2: restart kafka }, { kafka3: restart kafka }]
-      notices: [..., { severity: critical, says: No further broker }]
+      notices: [..., { severity: critical, says: Stopped at }]
 
   - case: all replicas must be in sync before the next restart
     answers: [{ kafka: { under_replicated: 7, offline: 0 }, from: 30s }]
-    expect: { outcome: escalated, path: [..., roll, everything_in_sync, hand_over, give_up], commands: [] }
+    expect: { outcome: escalated, path: [..., roll, everything_in_sync, escalate], commands: [] }
 
   - case: no broker is restarted without a quorum of ZooKeeper
     timeline: [{ at: 20s, kill: [zk1, zk2] }]
-    expect: { outcome: escalated, path: [..., everything_in_sync, restart_broker, hand_over, give_up], commands: [] }
+    expect: { outcome: escalated, path: [..., everything_in_sync, restart_broker, escalate], commands: [] }
 
   - case: the canary checks the clients
     parameters: { canary: /opt/kafka/canary }
@@ -122,7 +115,7 @@ cases:
         answers: [{ ssh: /opt/kafka/canary, exit_status: 1 }]
         expect:
           outcome: escalated
-          path: [..., "roll[0]/clients_are_served", hand_over, give_up]
+          path: [..., "roll[0]/clients_are_served", escalate]
           commands: [{ kafka2: restart kafka }]
 
 cannot_be_walked:

@@ -46,6 +46,12 @@ targets:
   controllers: { role: kraft_controller }
   brokers: { role: kafka_broker }
 
+define:
+  quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
+  found: steps.look.results
+  is_in_sync: r.serving && r.offline == 0 && r.under_replicated == 0
+  controller_last: found.sortBy(r, r.target.name).sortBy(r, r.controller).map(r, r.target)
+
 autonomy: observe                          # a planned change, never triggered automatically
 fresh: 5s
 deadline: 12h
@@ -53,60 +59,66 @@ locks: [cluster]
 
 properties:
   - never: { step: restart_broker, unless: "brokers.all(b, b.serving)" }
-  - never: { step: restart_broker, unless: "size(ensemble.filter(n, n.serving)) * 2 > size(ensemble) || size(ensemble) == 0" }
+  - never: { step: restart_broker, unless: "size(ensemble) == 0 || has_quorum(ensemble)" }
   - before: { first: nothing_is_moved, then: restart_broker }
   - at_most: { down_by_us: 1, of: brokers }
   - every_path: { notifies: oncall, unless: not_needed }
   - every_path: { ends_within: 12h }
   - possible: { ends: succeeded }
 
+report_to: [oncall]
+if_failed: escalate
 steps:
-  # ── Check that the cluster is healthy and no reassignment is running ──
-  - id: look
-    title: Find the controller, and check that all partitions are fully replicated
-    probe:
-      targets: brokers
-      expect_targets: 3..1000              # with two, each restart leaves partitions with a single replica
-      kafka: { ask: [metadata, replication, min_isr] }
-    timeout: 10s
-  - id: is_it_whole
-    choose:
-      - when: steps.look.results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0)
-        next: is_anything_moved
-      - otherwise: not_whole
-      - if_unknown: not_whole
-
-  # A reassignment makes partitions under-replicated on purpose, and a restart would delay it.
-  - id: is_anything_moved
-    choose:
-      - when: steps.look.results.all(r, r.reassigning == 0)
-        next: is_there_a_spare
-      - otherwise: being_moved
-      - if_unknown: not_checked
-
-  - id: is_there_a_spare
-    title: Check that every partition accepts writes with one replica offline
-    choose:
-      - when: parameters.allow_blocked_writes || steps.look.results.all(r, r.need_all_replicas == 0)
-        next: nothing_is_moved
-      - otherwise: no_spare
-      - if_unknown: not_checked
+  - title: Check the cluster
+    if_unknown:
+      severity: warning
+      escalate: >-
+        No broker of ${{ cluster.name }} was restarted: its reassignments or min.insync.replicas are unknown. The cluster
+        needs a quorum, and the probe's user needs DESCRIBE on the cluster and DESCRIBE_CONFIGS on its topics.
+        ${{ problems(found) }}
+    steps:
+      - id: look
+        title: Find the controller, and read the state of the partitions
+        probe:
+          targets: brokers
+          expect_targets: 3..1000          # with two, each restart leaves partitions with a single replica
+          kafka: { ask: [metadata, replication, min_isr] }
+        timeout: 10s
+        if_failed: fail
+      - title: All partitions are fully replicated
+        ensure: found.all(r, is_in_sync)
+        else: &not_whole
+          severity: warning
+          escalate: >-
+            No broker of ${{ cluster.name }} was restarted: some partitions may be under-replicated (see runbook
+            under_replicated_partitions). Not serving: ${{ found.filter(r, !r.serving).map(r, r.target) }}. Under-replicated
+            partitions: ${{ found.filter(r, r.answered).map(r, r.under_replicated).max() }}. ${{ problems(found) }}
+        if_unknown: *not_whole
+      - title: No partition is being moved # a restart would delay the reassignment
+        ensure: found.all(r, r.reassigning == 0)
+        else:
+          severity: warning
+          escalate: >-
+            No broker of ${{ cluster.name }} was restarted: ${{ found.map(r, r.reassigning).max() }} partitions are being moved.
+            To list them: ${{ settings.kafka_bin }}/kafka-reassign-partitions.sh --bootstrap-server ${{ settings.bootstrap }} --list
+            ${{ settings.command_config == '' ? '' : '--command-config ' + settings.command_config }}
+      - title: Every partition accepts writes with one replica offline
+        ensure: parameters.allow_blocked_writes || found.all(r, r.need_all_replicas == 0)
+        else:
+          severity: warning
+          escalate: >-
+            No broker of ${{ cluster.name }} was restarted: ${{ found.map(r, r.need_all_replicas).max() }} partitions need all
+            of their replicas (min.insync.replicas), so each restart would block their acks=all writes. Lower
+            min.insync.replicas, or accept that with --param allow_blocked_writes=true.
 
   - id: nothing_is_moved
+    title: Announce the restart
     notify:
       channels: [oncall]
-      severity: info
-      message: >-
-        Restarting the brokers of ${{ cluster.name }}, the controller last:
-        ${{ steps.look.results.sortBy(r, r.target.name).sortBy(r, r.controller).map(r, r.target) }}
-
-  # ── The rolling restart ──
+      message: "Restarting the brokers of ${{ cluster.name }}, the controller last: ${{ controller_last }}"
   - id: roll
-    for_each:
-      as: broker
-      in: steps.look.results.sortBy(r, r.target.name).sortBy(r, r.controller).map(r, r.target)
-      serial: 1
-      stop_after_failures: 1
+    title: Restart each broker
+    for_each: { as: broker, in: controller_last }
     steps:
       # The cluster must have recovered from the last restart: three successful probes in a row, ten seconds apart.
       - id: everything_in_sync
@@ -114,103 +126,35 @@ steps:
         wait:
           targets: brokers
           kafka: { ask: [metadata, replication] }
-          until: results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0 && r.reassigning == 0)
+          until: results.all(r, is_in_sync && r.reassigning == 0)
           every: 10s
           consecutive: 3
         timeout: 30m
       - id: restart_broker
-        run: { targets: "[broker]", service: kafka, do: restart }
+        title: Restart the broker
+        run: { targets: broker, service: kafka, do: restart }
         # A broker that starts without a quorum blocks and exits. No broker is restarted while another one is down.
-        require: >-
-          brokers.all(b, b.serving)
-          && (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
-          && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
-        # On SIGTERM the broker hands over leadership and flushes its logs. After the start it loads its logs before it
-        # serves.
-        timeout: 30m
+        require: brokers.all(b, b.serving) && quorum_is_up
+        timeout: 30m                       # it hands over leadership and flushes its logs, and then loads them again
         verify: { kafka: { ask: [metadata] }, expect: result.serving, every: 5s }
       - id: it_is_in_sync
         title: Wait until its replicas have caught up
         wait:
           targets: brokers
           kafka: { ask: [metadata, replication] }
-          until: results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0)
+          until: results.all(r, is_in_sync)
           every: 10s
           consecutive: 3
         timeout: 30m
-      - id: let_clients_return
+      - title: Let the clients return
         pause: parameters.between
       - id: clients_are_served
         title: Check that clients are healthy
         when: parameters.canary != ''
-        wait: { targets: "[broker]", ssh: { command: ["${{ parameters.canary }}"] }, until: result.exit_status == 0, every: 10s, consecutive: 3 }
+        wait: { targets: broker, ssh: { command: ["${{ parameters.canary }}"] }, until: result.exit_status == 0, every: 10s, consecutive: 3 }
         timeout: 5m
-    if_failed: hand_over
-
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: info
+  - finish:
+      outcome: succeeded
       message: >-
         All ${{ size(brokers) }} brokers of ${{ cluster.name }} were restarted in ${{ run.elapsed }}. Partition
         leadership returns to the preferred brokers within five minutes, unless 'auto.leader.rebalance.enable' is off.
-  - id: done
-    finish: { outcome: succeeded }
-
-  # ── Ways out ──
-  - id: not_whole
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        No broker of ${{ cluster.name }} was restarted: some partitions may be under-replicated (see runbook
-        under_replicated_partitions). Not serving: ${{ steps.look.results.filter(r, !r.serving).map(r, r.target) }}.
-        Under-replicated partitions: ${{ steps.look.results.filter(r, r.answered).map(r, r.under_replicated).max() }}.
-        ${{ steps.look.results.filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }}
-  - id: stop_here
-    finish: { outcome: escalated, message: some partitions may be under-replicated }
-
-  - id: being_moved
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        No broker of ${{ cluster.name }} was restarted: ${{ steps.look.results.map(r, r.reassigning).max() }} partitions are being moved.
-        To list them: ${{ settings.kafka_bin }}/kafka-reassign-partitions.sh --bootstrap-server ${{ settings.bootstrap }} --list
-        ${{ settings.command_config == '' ? '' : '--command-config ' + settings.command_config }}
-  - id: stop_for_the_move
-    finish: { outcome: escalated, message: partitions are being moved }
-
-  - id: no_spare
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        No broker of ${{ cluster.name }} was restarted: ${{ steps.look.results.map(r, r.need_all_replicas).max() }} partitions need all of
-        their replicas (min.insync.replicas), so each restart would block their acks=all writes. Lower min.insync.replicas, or accept
-        that with --param allow_blocked_writes=true.
-  - id: stop_without_spare
-    finish: { outcome: escalated, message: a restart would block writes }
-
-  - id: not_checked
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        No broker of ${{ cluster.name }} was restarted: its reassignments or min.insync.replicas are unknown. The cluster needs a quorum,
-        and the probe's user needs DESCRIBE on the cluster and DESCRIBE_CONFIGS on its topics.
-        ${{ steps.look.results.filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }}
-  - id: stop_unchecked
-    finish: { outcome: escalated, message: reassignments or min.insync.replicas are unknown }
-
-  - id: hand_over
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: "The rolling restart stopped at ${{ run.step }}: ${{ run.reason }}. No further broker will be restarted."
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }

@@ -11,7 +11,7 @@ cases:
     seeds: 8
     expect:
       outcome: succeeded
-      path: [look, is_it_whole, announce_start, roll, ..., still_whole, announce, done]
+      path: [look, ..., announce_start, roll, ..., still_whole, ...]
       # zk3 has the highest number, and so it leads.
       commands: [{ zk1: restart zookeeper }, { zk2: restart zookeeper }, { zk3: restart zookeeper }]
       notices: [{ to: oncall, severity: info, says: the leader last }, { severity: info, says: All 3 members }]
@@ -25,7 +25,6 @@ cases:
         timeline: [{ at: 1s, cut: zk2 }]
     expect:
       outcome: escalated
-      path: [look, is_it_whole, not_whole, stop_here]
       commands: []
       notices: [{ severity: warning, says: No member of practice was restarted }]
 
@@ -33,23 +32,23 @@ cases:
     table:
       - row: its command fails
         commands: [{ on: zk2, do: restart, fails: always }]
-        expect: { path: [..., "roll[1]/restart_member", hand_over, give_up] }
+        expect: { path: [..., "roll[1]/restart_member", escalate] }
       - row: its command hangs
         commands: [{ on: zk2, do: restart, hangs: always }]
-        expect: { path: [..., "roll[1]/restart_member", hand_over, give_up] }
+        expect: { path: [..., "roll[1]/restart_member", escalate] }
       - row: it crashes again
         timeline: [{ at: 56s, kill: zk2 }]
-        expect: { path: [..., "roll[1]/restart_member", "roll[1]/it_is_back", hand_over, give_up] }
+        expect: { path: [..., "roll[1]/restart_member", "roll[1]/it_is_back", escalate] }
     expect:
       outcome: escalated
       commands: [{ zk1: restart zookeeper }, { zk2: restart zookeeper }]
-      notices: [..., { severity: critical, says: No further member }]
+      notices: [..., { severity: critical, says: Stopped at }]
 
   - case: no member is restarted while another one is down
     timeline: [{ at: 30s, kill: zk3 }]
     expect:
       outcome: escalated
-      path: [..., "roll[1]/restart_member", hand_over, give_up]
+      path: [..., "roll[1]/restart_member", escalate]
       commands: [{ zk1: restart zookeeper }]
       reason: ensemble.all(n, n.serving)   # the runbook's own 'require' refuses before a guard rail does
 
@@ -57,14 +56,14 @@ cases:
     timeline: [{ at: 2m5s, kill: zk1 }]
     expect:
       outcome: escalated
-      path: [..., roll, ..., still_whole, hand_over, give_up]
-      notices: [..., { severity: critical, says: The rolling restart stopped at still_whole }]
+      path: [..., roll, ..., still_whole, escalate]
+      notices: [..., { severity: critical, says: Stopped at 'Check that every member serves }]
 
   - case: an inventory without an ensemble
     cluster: { zookeeper: 0, brokers: 1 }
     expect:
       outcome: failed
-      path: [look, tell_failure]
+      path: [look]
 
 cannot_be_walked:
   - { step: roll, on: [skipped, refused], because: is_it_whole leads here only if every member's mode is known }

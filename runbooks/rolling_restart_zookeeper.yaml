@@ -16,6 +16,10 @@ parameters:
 targets:
   ensemble: { role: zookeeper }
 
+define:
+  leader_last: steps.look.results.sortBy(r, r.target.name).sortBy(r, r.mode == 'leader').map(r, r.target)
+  is_whole: results.all(r, r.serving && r.cluster_id == cluster.id) && results.exists_one(r, r.mode == 'leader')
+
 autonomy: observe                          # a planned change, never triggered automatically
 deadline: 4h
 locks: [cluster]
@@ -28,96 +32,58 @@ properties:
   - every_path: { ends_within: 4h }
   - possible: { ends: succeeded }
 
+report_to: [oncall]
+if_failed: escalate
 steps:
   - id: look
-    title: Find the leader, and check that every member is serving
+    title: Find the leader
     probe: { targets: ensemble, zookeeper: { ask: [srvr, cluster_id] } }
     timeout: 10s
-  - id: is_it_whole
-    choose:
-      - when: >-
-          steps.look.results.all(r, r.serving && r.cluster_id == cluster.id)
-          && steps.look.results.exists_one(r, r.mode == 'leader')
-        next: announce_start
-      - otherwise: not_whole               # restarting a member of a degraded ensemble can lose the quorum
-      - if_unknown: not_whole
-
+    if_failed: fail
+  - title: Every member is serving         # restarting a member of a degraded ensemble can lose the quorum
+    ensure: >-
+      steps.look.results.all(r, r.serving && r.cluster_id == cluster.id)
+      && steps.look.results.exists_one(r, r.mode == 'leader')
+    else: &not_whole
+      severity: warning
+      escalate: >-
+        No member of ${{ cluster.name }} was restarted: some members may not be serving. Expected: one leader and
+        cluster id '${{ cluster.id }}'. Found: ${{ steps.look.results.map(r, r.problem != '' ? [r.target.name,
+        r.problem] : r.serving ? [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes'] :
+        [r.target.name, 'not serving']) }}
+    if_unknown: *not_whole
   - id: announce_start
+    title: Announce the restart
     notify:
       channels: [oncall]
-      severity: info
-      message: >-
-        Restarting the members of ${{ cluster.name }}, the leader last:
-        ${{ steps.look.results.sortBy(r, r.target.name).sortBy(r, r.mode == 'leader').map(r, r.target) }}
+      message: "Restarting the members of ${{ cluster.name }}, the leader last: ${{ leader_last }}"
 
   - id: roll
-    for_each:
-      as: member
-      in: steps.look.results.sortBy(r, r.target.name).sortBy(r, r.mode == 'leader').map(r, r.target)
-      serial: 1
-      stop_after_failures: 1
+    title: Restart each member
+    for_each: { as: member, in: leader_last }
     steps:
       - id: restart_member
-        run: { targets: "[member]", service: zookeeper, do: restart }
+        title: Restart the member
+        run: { targets: member, service: zookeeper, do: restart }
         require: ensemble.all(n, n.serving)
         timeout: 2m
         verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
       - id: it_is_back
         title: Wait until all members are serving again
-        wait:
-          targets: ensemble
-          zookeeper: { ask: [srvr, cluster_id] }
-          until: >-
-            results.all(r, r.serving && r.cluster_id == cluster.id)
-            && results.exists_one(r, r.mode == 'leader')
-          every: 2s
-          consecutive: 3
+        wait: { targets: ensemble, zookeeper: { ask: [srvr, cluster_id] }, until: is_whole, every: 2s, consecutive: 3 }
         timeout: 5m
-      - id: let_clients_return
+      - title: Let the clients return
         pause: parameters.between
-    if_failed: hand_over
 
   - id: still_whole
     title: Check that every member serves the same data
     wait:
       targets: ensemble
       zookeeper: { ask: [srvr, cluster_id] }
-      until: >-
-        results.exists_one(r, r.mode == 'leader')
-        && results.all(r, r.serving && r.cluster_id == cluster.id && r.node_count == results[0].node_count)
+      until: is_whole && results.all(r, r.node_count == results[0].node_count)
       every: 2s
       consecutive: 3
     timeout: 5m
-    if_failed: hand_over
-
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: info
-      message: "All ${{ size(ensemble) }} members of ${{ cluster.name }} were restarted in ${{ run.elapsed }}."
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: not_whole
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        No member of ${{ cluster.name }} was restarted: some members may not be serving. Expected: one leader and
-        cluster id '${{ cluster.id }}'. Found: ${{ steps.look.results.map(r, r.problem != '' ? [r.target.name,
-        r.problem] : r.serving ? [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes'] :
-        [r.target.name, 'not serving']) }}
-  - id: stop_here
-    finish: { outcome: escalated, message: some members may not be serving }
-
-  - id: hand_over
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: "The rolling restart stopped at ${{ run.step }}: ${{ run.reason }}. No further member will be restarted."
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+  - finish:
+      outcome: succeeded
+      message: All ${{ size(ensemble) }} members of ${{ cluster.name }} were restarted in ${{ run.elapsed }}.

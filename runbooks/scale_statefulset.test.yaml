@@ -19,7 +19,7 @@ given:
 
 cases:
   - case: a broker without replicas is removed
-    expect: { outcome: succeeded, path: [..., count_replicas, are_they_empty, scale, ..., done] }
+    expect: { outcome: succeeded, path: [..., count_replicas, ..., scale, ...] }
 
   - case: brokers are added without a check
     parameters: { replicas: 5 }
@@ -46,11 +46,11 @@ cases:
           - http: /apis/apps/v1/namespaces/kafka/statefulsets/kafka
             from: 1s
             body: '{"spec": {"replicas": 4, "ordinals": {"start": 1}}}'
-        expect: { reason: is not only a broker }
+        expect: { reason: without another role }
       - row: the StatefulSet runs something else
         parameters: { statefulset: zk, replicas: 5 }
         answers: [{ http: /apis/apps/v1/namespaces/kafka/statefulsets/zk, body: '{"spec": {"replicas": 3}}' }]
-        expect: { reason: does not run this cluster's brokers }
+        expect: { reason: its first pod is not a broker }
       - row: the name would change the request's path
         parameters: { statefulset: ../pods/kafka-0 }
       - row: no broker would remain
@@ -75,8 +75,4 @@ cases:
 
   - case: a run that exceeds its deadline is reported
     parameters: { replicas: 5, ready_within: 3h }
-    expect: { outcome: failed, notices: [{ severity: critical, says: Failed at pods_are_ready }] }
-
-cannot_be_walked:
-  - { step: are_the_parameters_valid, on: if_unknown, because: it reads only parameters }
-  - { step: are_all_known, on: if_unknown, because: it reads only the configuration and a number that is known }
+    expect: { outcome: failed, notices: [{ severity: critical, says: Failed at 'Wait until the pods }] }

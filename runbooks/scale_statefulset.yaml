@@ -18,6 +18,13 @@ parameters:
 targets:
   brokers: { role: kafka_broker }
 
+define:
+  name: parameters.namespace + '/' + parameters.statefulset
+  current: int(steps.read.result.json.spec.replicas)
+  first: int(steps.read.result.json.spec.?ordinals.start.orValue(0))
+  pod: b.labels.?kubernetes_pod.orValue('')
+  pods: lists.range(current).filter(i, i >= parameters.replicas).map(i, name + '-' + string(first + i))
+
 autonomy: observe                          # a planned change, never triggered automatically
 deadline: 2h
 locks: [cluster]
@@ -26,64 +33,64 @@ properties:
   - before: { first: read, then: scale }
   - every_path: { notifies: oncall, unless: not_needed }
 
+report_to: [oncall]
+if_failed: escalate
+if_unknown: &unreadable
+  severity: warning
+  escalate: >-
+    ${{ parameters.statefulset }} was not scaled, because it could not be read. Check its name, and that the account may
+    'get' statefulsets ('rbac.allowScaling' in the Helm chart). ${{ run.reason }}
 steps:
-  - id: are_the_parameters_valid
-    choose:
-      - when: >-
-          parameters.replicas >= 1
-          && [parameters.namespace, parameters.statefulset].all(n, n.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$'))
-        next: read
-      - otherwise: invalid
-      - if_unknown: invalid
-
+  - title: The parameters are valid
+    ensure: >-
+      parameters.replicas >= 1
+      && [parameters.namespace, parameters.statefulset].all(n, n.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$'))
+    else:
+      severity: warning
+      escalate: "Nothing was scaled: 'replicas' must be at least 1, and 'namespace' and 'statefulset' must be Kubernetes names."
   - id: read
+    title: Read the StatefulSet
     request:
-      url: https://kubernetes.default.svc/apis/apps/v1/namespaces/${{ parameters.namespace }}/statefulsets/${{ parameters.statefulset }}
+      url: &url https://kubernetes.default.svc/apis/apps/v1/namespaces/${{ parameters.namespace }}/statefulsets/${{ parameters.statefulset }}
     timeout: 10s
-    if_failed: unreadable
-  - id: count
-    set:
-      current: int(steps.read.result.json.spec.replicas)
-      first: int(steps.read.result.json.spec.?ordinals.start.orValue(0))
-  - id: which_direction
-    choose:
-      - when: >-
-          !brokers.exists(b, b.labels.?kubernetes_pod.orValue('') == parameters.namespace + '/' + parameters.statefulset + '-' + string(first))
-        next: not_this_cluster
-      - when: parameters.replicas == current
-        next: not_needed
-      - when: parameters.replicas > current
-        next: scale
-      - otherwise: which_pods
-      - if_unknown: unreadable
+    if_failed: *unreadable
+  - title: The StatefulSet runs this cluster's brokers
+    ensure: brokers.exists(b, pod == name + '-' + string(first))
+    else:
+      severity: warning
+      escalate: "${{ parameters.statefulset }} was not scaled: its first pod is not a broker of ${{ cluster.name }}."
+  - title: Does it have that number of pods?
+    if: parameters.replicas == current
+    then:
+      - finish: { outcome: not_needed, message: the StatefulSet has that number of pods }
 
-  # ── Scaling down ──
-  - id: which_pods
-    set:
-      pods: >-
-        lists.range(current).filter(i, i >= parameters.replicas)
-        .map(i, parameters.namespace + '/' + parameters.statefulset + '-' + string(first + i))
-  - id: which_brokers
-    set:
-      leaving: brokers.filter(b, b.labels.?kubernetes_pod.orValue('') in pods && b.roles == ['kafka_broker'])
-  - id: are_all_known
-    choose:
-      - when: pods.all(p, leaving.exists(b, b.labels.kubernetes_pod == p))
-        next: count_replicas
-      - otherwise: not_brokers
-      - if_unknown: not_brokers
-  - id: count_replicas
-    title: Count the replicas of the brokers that would be removed
-    probe: { targets: leaving, kafka: { ask: [metadata, replication] } }
-    timeout: 10s
-  - id: are_they_empty
-    choose:
-      - when: steps.count_replicas.results.all(r, r.hosted_replicas == 0 && r.reassigning == 0)
-        next: scale
-      - otherwise: not_empty
-      - if_unknown: not_empty
+  - title: Is this a scale-down?
+    if: parameters.replicas < current
+    then:
+      - title: Select the brokers that would be removed
+        set: { leaving: "brokers.filter(b, pod in pods && b.roles == ['kafka_broker'])" }
+      - title: Each pod that would be removed is only a broker
+        ensure: pods.all(p, leaving.exists(b, pod == p))
+        else:
+          severity: warning
+          escalate: >-
+            ${{ parameters.statefulset }} was not scaled down: each of the pods ${{ pods }} must be a broker of ${{ cluster.name }}
+            without another role, so that its replicas can be counted.
+      - id: count_replicas
+        title: Count the replicas of the brokers that would be removed
+        probe: { targets: leaving, kafka: { ask: [metadata, replication] } }
+        timeout: 10s
+      - title: Those brokers hold no replicas
+        ensure: steps.count_replicas.results.all(r, r.hosted_replicas == 0 && r.reassigning == 0)
+        else: &not_empty
+          severity: warning
+          escalate: >-
+            ${{ parameters.statefulset }} was not scaled down: ${{ leaving }} may hold replicas, or partitions are being moved.
+            Replicas: ${{ steps.count_replicas.results.map(r, r.hosted_replicas) }}. Move them to other brokers first.
+        if_unknown: *not_empty
 
   - id: scale
+    title: Scale the StatefulSet
     request:
       method: PATCH
       url: https://kubernetes.default.svc/apis/apps/v1/namespaces/${{ parameters.namespace }}/statefulsets/${{ parameters.statefulset }}/scale
@@ -95,80 +102,15 @@ steps:
       # Kubernetes refuses the request if the StatefulSet has changed since it was read.
       repeat: safe
     timeout: 30s
-    if_failed: hand_over
   - id: pods_are_ready
+    title: Wait until the pods are ready
     wait:
-      http:
-        url: https://kubernetes.default.svc/apis/apps/v1/namespaces/${{ parameters.namespace }}/statefulsets/${{ parameters.statefulset }}
+      http: { url: *url }
       until: >-
         result.status == 200 && result.json.status.replicas == parameters.replicas
         && result.json.status.?readyReplicas.orValue(0) == parameters.replicas
       every: 2s
     timeout: parameters.ready_within
-    if_failed: hand_over
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: info
-      message: "${{ parameters.namespace }}/${{ parameters.statefulset }} was scaled from ${{ current }} to ${{ parameters.replicas }} pods."
-  - id: done
-    finish: { outcome: succeeded }
-
-  # ── Ways out ──
-  - id: invalid
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: "Nothing was scaled: 'replicas' must be at least 1, and 'namespace' and 'statefulset' must be Kubernetes names."
-  - id: stop_for_parameters
-    finish: { outcome: escalated, message: a parameter is invalid }
-
-  - id: unreadable
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        ${{ parameters.statefulset }} was not scaled, because it could not be read. Check its name, and that the account may
-        'get' statefulsets ('rbac.allowScaling' in the Helm chart). ${{ run.reason }}
-  - id: stop_for_response
-    finish: { outcome: escalated, message: the StatefulSet could not be read }
-
-  - id: not_this_cluster
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: "${{ parameters.statefulset }} was not scaled: its first pod is not a broker of ${{ cluster.name }}."
-  - id: stop_for_other_statefulset
-    finish: { outcome: escalated, message: the StatefulSet does not run this cluster's brokers }
-
-  - id: not_brokers
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        ${{ parameters.statefulset }} was not scaled down: each of the pods ${{ pods }} must be a broker of ${{ cluster.name }}
-        without another role, so that its replicas can be counted.
-  - id: stop_for_other_pods
-    finish: { outcome: escalated, message: a pod that would be removed is not only a broker }
-
-  - id: not_empty
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        ${{ parameters.statefulset }} was not scaled down: ${{ leaving }} may hold replicas, or partitions are being moved.
-        Replicas: ${{ steps.count_replicas.results.map(r, r.hosted_replicas) }}. Move them to other brokers first.
-  - id: stop_for_replicas
-    finish: { outcome: escalated, message: a broker that would be removed may hold replicas }
-
-  - id: hand_over
-    notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }} of ${{ parameters.statefulset }}: ${{ run.reason }}" }
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-  - id: not_needed
-    finish: { outcome: not_needed, message: the StatefulSet has that number of pods }
-
-on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+  - finish:
+      outcome: succeeded
+      message: ${{ name }} was scaled from ${{ current }} to ${{ parameters.replicas }} pods.

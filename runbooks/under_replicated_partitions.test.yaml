@@ -13,27 +13,27 @@ given:
 cases:
   # ── Detecting the problem ──
   - case: all partitions are fully replicated
-    expect: { outcome: not_needed, path: [look, what_is_it, not_needed], commands: [], notices: [] }
+    expect: { outcome: not_needed, reason: all partitions are fully replicated, commands: [], notices: [] }
 
   - case: the trigger fires after one broker is down for five minutes
     start: on_trigger
     timeline: [{ at: 20s, kill: kafka2 }]
-    expect: { outcome: succeeded, path: [look, what_is_it, wait_it_out, ..., the_one_that_is_down, ..., done] }
+    expect: { outcome: succeeded, path: [look, ..., wait_it_out, ...] }
 
   - case: several brokers are down
     timeline: [{ at: 1s, kill: [kafka2, kafka3] }]
-    expect: { outcome: escalated, path: [look, what_is_it, a_cascade, stop_for_cascade], commands: [] }
+    expect: { outcome: escalated, reason: Use runbook cascade_failure to start those that, commands: [] }
 
   - case: an unreachable broker may still be serving clients
     timeline: [{ at: 1s, cut: kafka2 }]
     answers: [{ kafka: { under_replicated: 0, offline: 0 } }]
-    expect: { outcome: escalated, path: [look, what_is_it, cannot_tell, stop_unseen], commands: [] }
+    expect: { outcome: escalated, reason: because a check gave no clear result, commands: [] }
 
   - case: no action is taken if the cluster recovers on its own
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { kafka: { under_replicated: 0, offline: 0 }, from: 1m }]
     expect:
       outcome: not_needed
-      path: [look, what_is_it, wait_it_out, tell_recovery, it_was_over]
+      path: [look, ..., wait_it_out, ...]
       commands: []
       notices: [{ severity: info, says: No action taken }]
 
@@ -42,7 +42,8 @@ cases:
     answers: [{ kafka: { under_replicated: 31, offline: 0, reassigning: 2 } }]
     expect:
       outcome: not_needed
-      path: [..., wait_it_out, which_are_missed, who_is_it, being_moved, leave_the_move]
+      path: [..., wait_it_out, ..., which_are_missed, ...]
+      reason: partitions are under-replicated while
       commands: []
 
   # ── The quorum comes first ──
@@ -51,13 +52,11 @@ cases:
     table:
       - row: from the start
         timeline: [{ at: 1s, kill: [zk1, zk2] }]
-        expect: { path: [look, what_is_it, quorum_first, stop_before_quorum] }
       - row: during the wait
         timeline: [{ at: 1m, kill: [zk1, zk2] }]
-        expect: { path: [..., which_are_missed, who_is_it, quorum_first, stop_before_quorum] }
+        expect: { path: [..., which_are_missed, ...] }
       - row: during the approval
         timeline: [{ at: 4m, kill: [zk1, zk2] }]
-        expect: { path: [..., is_it_still_so, quorum_first, stop_before_quorum] }
       - row: KRaft
         cluster: { zookeeper: 0, controllers: 3 }
         timeline: [{ at: 1s, isolate: [controller1, controller2, controller3] }]
@@ -77,9 +76,7 @@ cases:
     timeline: [{ at: 1s, kill: kafka2 }]
     expect:
       outcome: succeeded
-      path:
-        [look, what_is_it, wait_it_out, which_are_missed, who_is_it, the_one_that_is_down,
-         keep_evidence, session_expires, start_broker, it_takes_connections, all_replicas, announce, done]
+      path: [look, ..., wait_it_out, ..., which_are_missed, ..., keep_evidence, session_expires, start_broker, it_takes_connections, all_replicas, ...]
       commands: [{ kafka2: script }, { kafka2: start kafka }]
 
   - case: the brokers are probed again after the wait
@@ -87,34 +84,32 @@ cases:
     table:
       - row: by now several are down
         timeline: [{ at: 2m, kill: kafka3 }]
-        expect: { path: [..., which_are_missed, who_is_it, a_cascade, stop_for_cascade] }
+        expect: { path: [..., which_are_missed, ...], reason: Use runbook cascade_failure to start those that }
       - row: it can no longer be reached
         timeline: [{ at: 2m, cut: kafka2 }]
-        expect: { path: [..., which_are_missed, who_is_it, cannot_tell, stop_unseen] }
+        expect: { path: [..., which_are_missed, ...], reason: because a check gave no clear result }
     expect: { outcome: escalated, commands: [] }
 
   - case: partitions without a leader escalate
     table:
       - row: the brokers report them
         answers: [{ kafka: { under_replicated: 31, offline: 4 } }]
-        expect: { path: [..., who_is_it, without_leader, stop_without_leader] }
+        expect: { reason: have no leader although every broker is }
       - row: kafka-topics.sh reports them
         answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { ssh: missed-by-all, from: 1s, exit_status: 4 }]
-        expect: { path: [..., complaints, one_or_many, without_leader, stop_without_leader] }
+        expect: { path: [..., complaints, ...], reason: have no leader although every broker is }
     expect: { outcome: escalated, commands: [] }
 
   - case: the broker that is out of sync everywhere is restarted after an approval
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { kafka: { under_replicated: 0, offline: 0 }, from: 6m }]
     expect:
       outcome: succeeded
-      path:
-        [..., who_is_it, complaints, one_or_many, name_it, may_i_restart, still_so, is_it_still_so, complaints_again,
-         is_it_the_same, restart_broker, it_takes_connections, all_replicas, announce, done]
+      path: [..., complaints, ..., may_i_restart, still_so, ..., complaints_again, ..., restart_broker, it_takes_connections, all_replicas, ...]
       commands: [{ kafka2: restart kafka }]
 
   - case: no broker is restarted if several are out of sync
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { ssh: missed-by-all, from: 1s, exit_status: 1 }]
-    expect: { outcome: escalated, path: [..., complaints, one_or_many, no_common_cause, stop_without_suspect], commands: [] }
+    expect: { outcome: escalated, path: [..., complaints, ...], reason: and replicas are out of sync on, commands: [] }
 
   - case: the search for the broker gives no result
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
@@ -123,7 +118,7 @@ cases:
         answers: [{ ssh: missed-by-all, from: 1s, exit_status: 2 }]
       - row: the probe times out
         answers: [{ ssh: missed-by-all, from: 1s, silent: true }]
-    expect: { outcome: escalated, path: [..., complaints, one_or_many, cannot_tell, stop_unseen], commands: [] }
+    expect: { outcome: escalated, path: [..., complaints, ...], commands: [] }
 
   - case: without an approval nothing is restarted
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
@@ -133,26 +128,26 @@ cases:
       - row: nobody answers
         people: { ada: { answer: never } }
         expect: { ends_after: 30m }
-    expect: { outcome: escalated, path: [..., may_i_restart, hand_over, give_up], commands: [] }
+    expect: { outcome: escalated, path: [..., may_i_restart, escalate], commands: [] }
 
   - case: the checks are repeated after the approval
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
     table:
       - row: the partitions have recovered
         answers: [{ kafka: { under_replicated: 0, offline: 0 }, from: 4m }]
-        expect: { outcome: not_needed, path: [..., is_it_still_so, tell_recovery, it_was_over] }
+        expect: { outcome: not_needed, reason: is fully replicated again }
       - row: the second search times out
         answers: [{ ssh: missed-by-all, from: 4m, silent: true }]
-        expect: { outcome: escalated, path: [..., is_it_the_same, hand_over, give_up] }
+        expect: { outcome: escalated, reason: because a check gave no clear result }
       - row: another broker is out of sync by now
         answers: [{ ssh: missed-by-all, from: 4m, stdout: "3" }]
-        expect: { outcome: escalated, path: [..., is_it_the_same, hand_over, give_up] }
+        expect: { outcome: escalated, reason: "'The same broker is still out of sync' failed" }
       - row: another broker failed
         timeline: [{ at: 4m, kill: kafka3 }]
-        expect: { outcome: escalated, path: [..., is_it_still_so, hand_over, give_up] }
+        expect: { outcome: escalated, reason: "'All brokers are still serving' failed" }
       - row: a broker is unreachable
         timeline: [{ at: 4m, cut: kafka3 }]
-        expect: { outcome: escalated, path: [..., is_it_still_so, cannot_tell, stop_unseen] }
+        expect: { outcome: escalated, reason: because a check gave no clear result }
     expect: { commands: [] }
 
   # ── Failing commands ──
@@ -161,25 +156,25 @@ cases:
     table:
       - row: saving the diagnostics fails
         commands: [{ on: kafka2, step: keep_evidence, fails: always }]
-        expect: { outcome: failed, path: [..., keep_evidence, tell_failure] }
+        expect: { outcome: failed, path: [..., keep_evidence] }
       - row: saving the diagnostics hangs
         commands: [{ on: kafka2, step: keep_evidence, hangs: always }]
-        expect: { outcome: failed, path: [..., keep_evidence, tell_failure] }
+        expect: { outcome: failed, path: [..., keep_evidence] }
       - row: the start fails
         commands: [{ on: kafka2, do: start, fails: always }]
-        expect: { outcome: escalated, path: [..., start_broker, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., start_broker, escalate] }
       - row: the start hangs
         commands: [{ on: kafka2, do: start, hangs: always }]
-        expect: { outcome: escalated, path: [..., start_broker, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., start_broker, escalate] }
       - row: the ensemble has no leader
         timeline: [{ at: 3m20s, kill: [zk1, zk2] }]
-        expect: { outcome: escalated, path: [..., start_broker, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., start_broker, escalate] }
       - row: it accepts no connections
         durations: { start_broker: 2h }
-        expect: { outcome: escalated, path: [..., it_takes_connections, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., it_takes_connections, escalate] }
       - row: it does not catch up
         durations: { catch_up: 2h }
-        expect: { outcome: escalated, path: [..., all_replicas, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., all_replicas, escalate] }
 
   - case: a failed restart escalates
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
@@ -190,14 +185,12 @@ cases:
         commands: [{ on: kafka2, do: restart, hangs: always }]
       - row: no broker has the reported id
         answers: [{ ssh: missed-by-all, from: 1s, stdout: "broker 9 is out of sync in 31 of 31 partitions\n9\n" }]
-    expect: { outcome: escalated, path: [..., restart_broker, hand_over, give_up] }
+    expect: { outcome: escalated, path: [..., restart_broker, escalate] }
 
   - case: an inventory without brokers
     cluster: { brokers: 0 }
-    expect: { outcome: failed, path: [look, tell_failure], commands: [] }
+    expect: { outcome: failed, path: [look], commands: [] }
 
 cannot_be_walked:
-  - { step: who_is_it, on: otherwise, because: one of the branches is true once every broker's state is known }
-  - { step: keep_evidence, on: refused, because: who_is_it leads here only if exactly one broker is down }
   - { step: complaints, on: refused, because: "without brokers, the step look is refused first" }
   - { step: complaints_again, on: refused, because: "without brokers, the step look is refused first" }

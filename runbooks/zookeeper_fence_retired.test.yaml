@@ -15,7 +15,7 @@ cases:
     expect:
       outcome: succeeded
       commands: [..., { zk2: script }, { zk3: script }, { zk2: stop zookeeper }, { zk3: stop zookeeper }]
-      notices: [{ severity: warning, says: "Fenced [zk2, zk3]" }]
+      notices: [{ severity: warning, says: "Fenced zk2, zk3" }]
 
   - case: the return of one member starts the runbook, also while a new member is unreachable
     start: on_trigger
@@ -42,40 +42,39 @@ cases:
 
   - case: nothing is fenced while the new ensemble has no quorum
     timeline: [{ at: 1s, kill: [zk4, zk5] }]
-    expect: { outcome: escalated, path: [..., has_quorum, no_quorum, stop_no_quorum], commands: [] }
+    expect: { outcome: escalated, reason: so they may be the only one, commands: [] }
 
   - case: nothing is fenced while no new member can be reached
     timeline: [{ at: 1s, cut: [zk1, zk4, zk5] }]
-    expect: { outcome: escalated, path: [..., has_quorum, no_quorum, stop_no_quorum], commands: [] }
+    expect: { outcome: escalated, reason: so they may be the only one, commands: [] }
 
   - case: a command that fails or hangs is reported
     table:
       - row: check_membership fails
         commands: [{ on: zk1, step: check_membership, fails: always }]
-        expect: { path: [..., check_membership, hand_over, give_up] }
+        expect: { path: [..., check_membership, ...] }
       - row: check_membership hangs
         commands: [{ on: zk1, step: check_membership, hangs: always }]
-        expect: { path: [..., check_membership, hand_over, give_up] }
+        expect: { path: [..., check_membership, ...] }
       - row: disable_start fails
         commands: [{ on: zk2, step: disable_start, fails: always }]
-        expect: { path: [..., disable_start, hand_over, give_up] }
+        expect: { path: [..., disable_start, ...] }
       - row: disable_start hangs
         commands: [{ on: zk2, step: disable_start, hangs: always }]
-        expect: { path: [..., disable_start, hand_over, give_up] }
+        expect: { path: [..., disable_start, ...] }
       - row: stop_retired fails
         commands: [{ on: zk2, step: stop_retired, fails: always }]
-        expect: { path: [..., stop_retired, hand_over, give_up] }
+        expect: { path: [..., stop_retired, ...] }
       - row: stop_retired hangs
         commands: [{ on: zk2, step: stop_retired, hangs: always }]
-        expect: { path: [..., stop_retired, hand_over, give_up] }
+        expect: { path: [..., stop_retired, ...] }
     expect:
       outcome: escalated
       notices: [{ severity: critical, says: Retired members may still serve clients }]
 
 cannot_be_walked:
-  - { step: any_retired, on: if_unknown, because: the size of a selection is always known }
-  - { step: route, on: if_unknown, because: it reads only the problems of probes; those are always known }
-  - { step: has_quorum, on: if_unknown, because: a member without a problem always says whether it serves }
-  - { step: any_left, on: if_unknown, because: it reads only the problems of probes; those are always known }
+  - step: the_new_ensemble_has_its_quorum
+    on: unknown
+    because: a member whose state is unknown counts as not serving
   - { step: check_membership, on: refused, because: every simulated retired host has an id }
-  - { step: tell_failure, on: told, because: every failure has a route; only the deadline of the run leads here }
+  - { step: failed, on: finished, because: every failure has a route; only the deadline of the run leads here }

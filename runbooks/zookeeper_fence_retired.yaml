@@ -19,6 +19,17 @@ targets:
   ensemble: { role: zookeeper }
   retired: { role: retired_zookeeper }
 
+define:
+  serving: steps.probe_members.results.filter(r, r.problem == '' && r.serving).map(r, r.target)
+  # These hosts answer, but Selfheal cannot log in to them.
+  unfenced: >-
+    steps.log_in_to_retired.results.filter(r, r.problem != ''
+    && steps.probe_retired.results.exists(s, s.target == r.target && s.problem in ['', 'connection refused']))
+  fenced: >-
+    'Fenced ' + returned.map(n, n.name).join(', ') + ' of ' + cluster.name + ': ZooKeeper is stopped and myid is renamed'
+    + ' to myid.retired. The data is unchanged. Remove these hosts from zookeeper.connect, and restart any broker that'
+    + ' connected to them.'
+
 triggers:
   - condition: retired.exists(n, n.answered)
     for: 10s
@@ -40,50 +51,54 @@ properties:
   - every_path: { ends_within: 35m }
   - possible: { ends: succeeded }
 
+report_to: [oncall]
+if_failed:
+  escalate: &stopped >-
+    Fencing on ${{ cluster.name }} stopped at ${{ run.step }}: ${{ run.reason }}. Retired members may still serve clients.
 steps:
-  - id: any_retired
-    choose:
-      - when: size(retired) > 0
-        next: probe_retired
-      - otherwise: not_needed
-      - if_unknown: hand_over
+  - title: Are there no retired hosts?
+    if: size(retired) == 0
+    then:
+      - finish: { outcome: not_needed, message: no retired host answers }
   - id: probe_retired
+    title: Connect to the retired hosts
     probe: { targets: retired, tcp: { port: main } }
     timeout: 3s
   - id: log_in_to_retired
+    title: Log in to the retired hosts
     probe: { targets: retired, ssh: { command: ["true"] } }
     timeout: 3s
-  - id: find_returned
-    set:
-      returned: steps.log_in_to_retired.results.filter(r, r.problem == '').map(r, r.target)
-      # These hosts answer, but Selfheal cannot log in to them.
-      unfenced: >-
-        steps.log_in_to_retired.results.filter(r, r.problem != ''
-        && steps.probe_retired.results.exists(s, s.target == r.target && s.problem in ['', 'connection refused']))
-  - id: route
-    choose:
-      - when: size(returned) > 0
-        next: probe_members
-      - when: size(unfenced) > 0
-        next: cannot_log_in
-      - otherwise: not_needed
-      - if_unknown: hand_over
+  - title: Select the hosts that have returned
+    set: { returned: "steps.log_in_to_retired.results.filter(r, r.problem == '').map(r, r.target)" }
+  - title: Is no retired host reachable over SSH?
+    if: size(returned) == 0
+    then:
+      - title: No retired host answers without a login
+        ensure: size(unfenced) == 0
+        else: >-
+          A retired host of ${{ cluster.name }} answers, but Selfheal cannot log in to fence it. Power it off or
+          disconnect it. ${{ problems(unfenced) }}
+      - finish: { outcome: not_needed, message: no retired host answers }
 
   # Until zookeeper_hosts_lost has rewritten the membership, the hosts that return are part of the real quorum.
   - id: probe_members
+    title: Read the state of the new ensemble
     probe: { targets: ensemble, zookeeper: { ask: [srvr] } }
-  - id: has_quorum
-    choose:
-      - when: size(steps.probe_members.results.filter(r, r.target.voter && r.problem == '' && r.serving)) >= quorum(ensemble)
-        next: check_membership
-      - otherwise: no_quorum
-      - if_unknown: no_quorum
+    if_failed: fail
+  - title: The new ensemble has its quorum
+    ensure: size(serving.filter(n, n.voter)) >= quorum(ensemble)
+    else: &no_quorum
+      escalate: >-
+        Did not fence ${{ returned }}: the new ensemble of ${{ cluster.name }} has no quorum, so they may be the only one.
+        Serving: ${{ serving }}; the quorum is ${{ quorum(ensemble) }}.
+    if_unknown: *no_quorum
   - id: check_membership
     title: Check that the ensemble no longer lists the retired hosts
     run:
-      targets: steps.probe_members.results.filter(r, r.problem == '' && r.serving).map(r, r.target)
+      targets: serving
       script: |
         set -eu
+        # shellcheck disable=SC2153 # CONFIG is set by env.
         config=$(tr -d ' \t' <"$CONFIG")
         if printf '%s\n' "$config" | grep -Eq "^(dynamicConfigFile|server\.($RETIRED_IDS))="; then
           echo "$CONFIG still lists a retired host or uses dynamicConfigFile; fence only after zookeeper_hosts_lost has succeeded" >&2
@@ -93,7 +108,6 @@ steps:
         CONFIG: ${{ target.labels.?zookeeper_config.orValue(settings.zookeeper_config) }}
         RETIRED_IDS: ${{ retired.map(n, string(n.id)).join('|') }}
       effect: reads
-    if_failed: hand_over
 
   - id: disable_start
     title: Rename myid, without which a member does not start
@@ -109,61 +123,17 @@ steps:
       effect: changes
       repeat: safe                         # a second execution finds nothing to rename
     retry: { attempts: 2 }
-    if_failed: hand_over
   - id: stop_retired
+    title: Stop ZooKeeper on those hosts
     run: { targets: returned, service: zookeeper, do: stop }
     timeout: 2m
     verify: { tcp: { port: main }, expect: "!result.open" }
-    if_failed: hand_over
-
-  - id: announce
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        Fenced ${{ returned }} of ${{ cluster.name }}: ZooKeeper is stopped and myid is renamed to myid.retired. The data is unchanged.
-        Remove these hosts from zookeeper.connect, and restart any broker that connected to them.
-  - id: any_left
-    choose:
-      - when: size(unfenced) == 0
-        next: done
-      - otherwise: cannot_log_in
-      - if_unknown: cannot_log_in
-  - id: done
-    finish: { outcome: succeeded }
-
-  - id: cannot_log_in
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: &cannot_log_in >-
-        A retired host of ${{ cluster.name }} answers, but Selfheal cannot log in to fence it. Power it off or disconnect it.
-        ${{ unfenced.map(r, r.target.name + ': ' + r.problem) }}
-  - id: stop_cannot_log_in
-    finish: { outcome: escalated, message: *cannot_log_in }
-
-  - id: no_quorum
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: &no_quorum >-
-        Did not fence ${{ returned }}: the new ensemble of ${{ cluster.name }} has no quorum, so they may be the only one. Serving:
-        ${{ steps.probe_members.results.filter(r, r.problem == '' && r.serving).map(r, r.target) }}; the quorum is ${{ quorum(ensemble) }}.
-  - id: stop_no_quorum
-    finish: { outcome: escalated, message: *no_quorum }
-
-  - id: hand_over
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: &stopped >-
-        Fencing on ${{ cluster.name }} stopped at ${{ run.step }}: ${{ run.reason }}. Retired members may still serve clients.
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-  - id: not_needed
-    finish: { outcome: not_needed, message: no retired host answers }
+  - title: No other retired host answers
+    ensure: size(unfenced) == 0
+    else: >-
+      ${{ fenced }} Another retired host answers, but Selfheal cannot log in to fence it. Power it off or disconnect it.
+      ${{ problems(unfenced) }}
+  - finish: { outcome: succeeded, severity: warning, message: "${{ fenced }}" }
 
 on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: *stopped }
+  - finish: { outcome: failed, message: *stopped }

@@ -13,13 +13,13 @@ given:
 
 cases:
   - case: a serving member is not touched
-    expect: { outcome: not_needed, path: [which_member, look, what_is_it, not_needed], commands: [], notices: [] }
+    expect: { outcome: not_needed, path: [..., look, ...], reason: the member is serving, commands: [], notices: [] }
 
   - case: the name is not a member
     parameters: { member: zk9 }
     expect:
       outcome: failed
-      path: [which_member, look, what_is_it, no_such_member, stop_unnamed, ...]
+      path: [..., look, ...]
       commands: []
       notices: [{ severity: warning, says: zk9 is not a member }, ...]
 
@@ -27,7 +27,7 @@ cases:
     timeline: [{ at: 1s, wipe: zk3 }]
     expect:
       outcome: succeeded
-      path: [which_member, look, what_is_it, start_member, it_has_everything, announce, done]
+      path: [..., look, ..., start_member, it_has_everything, ...]
       commands: [{ zk3: start zookeeper }]
       notices: [{ severity: info, says: zk3 of practice is serving again }]
       ends_within: 1m
@@ -36,9 +36,7 @@ cases:
     timeline: [{ at: 1s, kill: zk3 }]
     expect:
       outcome: succeeded
-      path:
-        [which_member, look, what_is_it, allow_rebuild, look_again, still_so, stop_member, move_data_aside, start_member,
-         it_has_everything, announce, done]
+      path: [..., look, ..., allow_rebuild, look_again, ..., still_so, stop_member, move_data_aside, start_member, it_has_everything, ...]
       commands: [{ zk3: stop zookeeper }, { zk3: script }, { zk3: start zookeeper }]
       ends_after: 4m
 
@@ -53,14 +51,13 @@ cases:
         expect: { reason: 1 of 2 approvals when the time was up, ends_after: 30m }
     expect:
       outcome: escalated
-      path: [which_member, look, what_is_it, allow_rebuild, hand_over, give_up]
+      path: [..., look, ..., allow_rebuild, escalate]
       commands: []
 
   - case: the other members must be repaired first
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     expect:
       outcome: escalated
-      path: [..., what_is_it, others_first, stop_for_others]
       commands: []
       notices: [{ says: Run zookeeper_quorum_loss first }]
 
@@ -68,7 +65,6 @@ cases:
     cluster: { zookeeper: { zk3: { state: down, epoch: 9 } } }
     expect:
       outcome: escalated
-      path: [..., what_is_it, last_copy, stop_at_last_copy]
       commands: []
       notices: [{ severity: critical, says: this may be the last copy }]
 
@@ -76,7 +72,7 @@ cases:
     timeline: [{ at: 1s, cut: zk3 }]
     expect:
       outcome: escalated
-      path: [..., what_is_it, cannot_tell, stop_unseen]
+      reason: the state of some members is unknown
       commands: []
 
   - case: the checks are repeated after the approval
@@ -84,13 +80,13 @@ cases:
     table:
       - row: it recovered on its own
         timeline: [{ at: 2m, start: zk3 }]
-        expect: { outcome: not_needed, path: [..., look_again, still_so, came_back, nothing_to_do] }
+        expect: { outcome: not_needed, path: [..., look_again, ...], reason: recovered on its own }
       - row: another member failed
         timeline: [{ at: 2m, kill: zk2 }]
-        expect: { outcome: escalated, path: [..., look_again, still_so, hand_over, give_up] }
+        expect: { outcome: escalated, path: [..., look_again, ..., still_so, escalate] }
       - row: it becomes unreachable
         timeline: [{ at: 2m, cut: zk3 }]
-        expect: { outcome: escalated, path: [..., look_again, still_so, cannot_tell, stop_unseen] }
+        expect: { outcome: escalated, path: [..., look_again, ...], reason: the state of some members is unknown }
     expect: { commands: [] }
 
   - case: a command that fails or hangs escalates
@@ -98,22 +94,22 @@ cases:
     table:
       - row: stopping fails
         commands: [{ on: zk3, step: stop_member, fails: always }]
-        expect: { path: [..., stop_member, hand_over, give_up] }
+        expect: { path: [..., stop_member, escalate] }
       - row: stopping hangs
         commands: [{ on: zk3, step: stop_member, hangs: always }]
-        expect: { path: [..., stop_member, hand_over, give_up] }
+        expect: { path: [..., stop_member, escalate] }
       - row: moving fails
         commands: [{ on: zk3, step: move_data_aside, fails: always, says: read-only file system }]
-        expect: { path: [..., move_data_aside, hand_over, give_up], reason: read-only file system }
+        expect: { path: [..., move_data_aside, escalate], reason: read-only file system }
       - row: moving hangs
         commands: [{ on: zk3, step: move_data_aside, hangs: always }]
-        expect: { path: [..., move_data_aside, hand_over, give_up] }
+        expect: { path: [..., move_data_aside, escalate] }
       - row: starting fails
         commands: [{ on: zk3, step: start_member, fails: always }]
-        expect: { path: [..., start_member, hand_over, give_up] }
+        expect: { path: [..., start_member, escalate] }
       - row: starting hangs
         commands: [{ on: zk3, step: start_member, hangs: always }]
-        expect: { path: [..., start_member, hand_over, give_up] }
+        expect: { path: [..., start_member, escalate] }
     expect:
       outcome: escalated
       notices: [{ severity: critical, says: Stopped at }]
@@ -122,26 +118,27 @@ cases:
     timeline: [{ at: 1s, kill: zk3 }, { at: 4m20s, kill: zk2 }]
     expect:
       outcome: escalated
-      path: [..., stop_member, move_data_aside, hand_over, give_up]
+      path: [..., stop_member, move_data_aside, escalate]
       commands: [{ zk3: stop zookeeper }]
 
   - case: no empty member is started if another member fails
     timeline: [{ at: 1s, kill: zk3 }, { at: 4m40s, kill: zk2 }]
     expect:
       outcome: escalated
-      path: [..., move_data_aside, start_member, hand_over, give_up]
+      path: [..., move_data_aside, start_member, escalate]
       commands: [{ zk3: stop zookeeper }, { zk3: script }]
 
   - case: a member that does not resynchronize in time is reported
     timeline: [{ at: 1s, wipe: zk3 }, { at: 34s, kill: zk2 }]
     expect:
       outcome: escalated
-      path: [..., start_member, it_has_everything, not_validated, stop_not_validated]
+      path: [..., start_member, it_has_everything, ...]
+      reason: all members serving cluster id
       ends_after: 30m
 
   - case: an inventory without an ensemble
     cluster: { zookeeper: 0, brokers: 1 }
-    expect: { outcome: failed, path: [which_member, look, tell_failure] }
+    expect: { outcome: failed, path: [..., look] }
 
 cannot_be_walked:
   - { step: stop_member, on: refused, because: still_so has just confirmed that the others are serving }

@@ -25,13 +25,12 @@ given:
 cases:
   # ── Choosing the kind of recovery ──
   - case: the ensemble has its quorum
-    expect: { outcome: not_needed, path: [look, route, is_it_the_right_one, not_needed], commands: [], notices: [] }
+    expect: { outcome: not_needed, reason: the ensemble has its quorum, commands: [], notices: [] }
 
   - case: no action is taken if there is a quorum and another member is unreachable
     timeline: [{ at: 1s, cut: zk3 }]
     expect:
       outcome: escalated
-      path: [look, route, is_it_the_right_one, one_is_unseen, stop_with_quorum]
       commands: []
       notices: [{ to: oncall, severity: warning, says: has its quorum }]
 
@@ -39,7 +38,6 @@ cases:
     cluster: { zookeeper: { zk3: { state: down, epoch: 9 } } }
     expect:
       outcome: escalated
-      path: [look, route, is_it_the_right_one, nothing_to_trust, stop_there]
       reason: "[zk3, not serving, epoch 9]"
       commands: []
 
@@ -47,24 +45,23 @@ cases:
     timeline: [{ at: 1s, cut: [zk2, zk3] }]
     expect:
       outcome: escalated
-      path: [look, route, cannot_tell, stop_here]
       commands: []
       reason: "zk2: timed out"
       notices: [{ severity: critical, says: selfheal run builtin:zookeeper_hosts_lost }]
 
   - case: no member has data
     timeline: [{ at: 1s, wipe: [zk1, zk2, zk3] }]
-    expect: { outcome: escalated, path: [look, route, nothing_to_trust, stop_there], commands: [] }
+    expect: { outcome: escalated, reason: no safe recovery is known for these, commands: [] }
 
   - case: an inventory without an ensemble
     cluster: { zookeeper: 0 }
-    expect: { outcome: failed, path: [look, tell_failure] }
+    expect: { outcome: failed, path: [look] }
 
   # ── Members are down with their data intact ──
   - case: the trigger fires after thirty seconds without a quorum
     start: on_trigger
     timeline: [{ at: 20s, kill: zk2 }, { at: 40s, kill: zk3 }]
-    expect: { outcome: succeeded, path: [look, route, look_once_more, do_they_agree, start_members, ..., done] }
+    expect: { outcome: succeeded, path: [look, ..., look_once_more, ..., start_members, ...] }
 
   - case: members that are down are started, and brokers are left alone
     seeds: 8
@@ -72,9 +69,7 @@ cases:
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     expect:
       outcome: succeeded
-      path:
-        [look, route, look_once_more, do_they_agree, start_members, start_member, member_joins, start_member, member_joins, validate_cluster_state,
-         settle, start_brokers, announce, done]
+      path: [look, ..., look_once_more, ..., start_members, start_member, member_joins, start_member, member_joins, validate_cluster_state, settle, start_brokers, ...]
       commands: [{ zk2: start zookeeper }, { zk3: start zookeeper }]
       notices: [{ to: oncall, severity: info, says: has its quorum again }]
 
@@ -84,24 +79,24 @@ cases:
       - row: its command fails three times
         commands: [{ on: zk2, do: start, fails: always }]
         expect:
-          path: [..., start_members, start_member, hand_over, give_up]
+          path: [..., start_members, start_member, escalate]
           commands: [{ zk2: start zookeeper }, { zk2: start zookeeper }, { zk2: start zookeeper }]
       - row: its command hangs three times
         commands: [{ on: zk2, do: start, hangs: always }]
         expect:
-          path: [..., start_members, start_member, hand_over, give_up]
+          path: [..., start_members, start_member, escalate]
           commands: [{ zk2: start zookeeper }, { zk2: start zookeeper }, { zk2: start zookeeper }]
       - row: it hangs before it serves
         durations: { election: 1m }
         timeline: [{ at: 20s, hang: zk2 }]
         expect:
-          path: [..., start_members, start_member, member_joins, hand_over, give_up]
+          path: [..., start_members, start_member, member_joins, escalate]
           commands: [{ zk2: start zookeeper }]
     expect: { outcome: escalated }
 
   - case: it is unknown which members are down
     timeline: [{ at: 1s, kill: [zk1, zk2] }, { at: 1s, cut: zk3 }]
-    expect: { outcome: escalated, path: [look, route, look_once_more, do_they_agree, start_members, hand_over, give_up], commands: [] }
+    expect: { outcome: escalated, path: [look, ..., look_once_more, ..., start_members, escalate], commands: [] }
 
   - case: a disk with two different readings is not trusted
     durations: { probe: 1s }
@@ -109,10 +104,10 @@ cases:
     table:
       - row: no majority has intact data in both readings
         timeline: [{ at: 11500ms, wipe: [zk2, zk3] }]
-        expect: { path: [look, route, look_once_more, do_they_agree, hand_over, give_up] }
+        expect: { path: [look, ..., look_once_more, ...], reason: "'Both readings find a majority with data' failed" }
       - row: one of them stops responding
         timeline: [{ at: 11500ms, cut: [zk2, zk3] }]
-        expect: { path: [look, route, look_once_more, do_they_agree, cannot_tell, stop_here] }
+        expect: { path: [look, ..., look_once_more, ...], reason: the state of some members is unknown }
     expect: { outcome: escalated, commands: [] }
 
   - case: running members are given time to elect a leader
@@ -120,7 +115,7 @@ cases:
     durations: { election: 5m }
     expect:
       outcome: succeeded
-      path: [look, route, look_once_more, do_they_agree, start_members, validate_cluster_state, ..., done]
+      path: [look, ..., look_once_more, ..., start_members, validate_cluster_state, ...]
       commands: []
       notices: [{ severity: info, says: "still down: [zk3]" }]
 
@@ -129,7 +124,7 @@ cases:
     durations: { election: 20m }
     expect:
       outcome: escalated
-      path: [look, route, look_once_more, do_they_agree, start_members, validate_cluster_state, not_validated, stop_not_validated]
+      path: [look, ..., look_once_more, ..., start_members, validate_cluster_state, ...]
       commands: []
       notices: [{ severity: critical, says: "[zk1, not serving]" }]
       ends_after: 10m
@@ -141,11 +136,7 @@ cases:
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     expect:
       outcome: succeeded
-      path:
-        [look, route, choose_trusted, tell_data_loss, allow_rebuild, look_again, still_lost, stop_kafka_brokers,
-         back_up_data, start_holders, start_holder, trusted_member_answers, start_empty_members, start_empty_member, trusted_member_leads,
-         start_other_members, start_other_empty_member, other_member_serves, validate_cluster_state, settle,
-         start_brokers, start_broker, let_broker_settle, start_broker, let_broker_settle, announce, done]
+      path: [look, ..., tell_data_loss, allow_rebuild, look_again, ..., stop_kafka_brokers, back_up_data, start_holders, start_holder, trusted_member_answers, start_empty_members, start_empty_member, trusted_member_leads, start_other_members, start_other_empty_member, other_member_serves, validate_cluster_state, settle, start_brokers, start_broker, ..., start_broker, ...]
       commands:
         - kafka1: stop kafka
         - kafka2: stop kafka
@@ -166,7 +157,7 @@ cases:
     parameters: { stop_brokers: never }
     expect:
       outcome: succeeded
-      path: [..., still_lost, stop_kafka_brokers, back_up_data, ..., validate_cluster_state, settle, start_brokers, announce, done]
+      path: [..., stop_kafka_brokers, back_up_data, ..., validate_cluster_state, settle, start_brokers, ...]
       commands: [{ zk1: script }, { zk1: start zookeeper }, { zk2: start zookeeper }, { zk3: start zookeeper }]
 
   - case: of two members one lost its data
@@ -175,7 +166,7 @@ cases:
     parameters: { stop_brokers: never }
     expect:
       outcome: succeeded
-      path: [..., start_empty_members, start_empty_member, trusted_member_leads, start_other_members, validate_cluster_state, ..., done]
+      path: [..., start_empty_members, start_empty_member, trusted_member_leads, start_other_members, validate_cluster_state, ...]
 
   - case: without two approvals nothing is done
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
@@ -186,17 +177,17 @@ cases:
       - row: the second approver does not answer
         people: { bo: { answer: never } }
         expect: { reason: 1 of 2 approvals, ends_after: 15m }
-    expect: { outcome: escalated, path: [..., allow_rebuild, hand_over, give_up], commands: [] }
+    expect: { outcome: escalated, path: [..., allow_rebuild, escalate], commands: [] }
 
   - case: the checks are repeated after the approval
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     table:
       - row: an empty member was started outside the run
         timeline: [{ at: 3m, kill: zk1 }, { at: 3m, start: zk2 }]
-        expect: { path: [..., look_again, still_lost, hand_over, give_up] }
+        expect: { path: [..., look_again, ...], reason: "'Nothing changed during the approval' failed" }
       - row: the member with the data becomes unreachable
         timeline: [{ at: 3m, cut: zk1 }]
-        expect: { path: [..., look_again, still_lost, cannot_tell, stop_here] }
+        expect: { path: [..., look_again, ...], reason: the state of some members is unknown }
     expect: { outcome: escalated, commands: [] }
 
   - case: a command of the rebuild that fails or hangs escalates
@@ -204,81 +195,81 @@ cases:
     table:
       - row: stopping a broker fails
         commands: [{ on: kafka1, step: stop_kafka_brokers, fails: always }]
-        expect: { path: [..., stop_kafka_brokers, hand_over, give_up] }
+        expect: { path: [..., stop_kafka_brokers, escalate] }
       - row: stopping a broker hangs
         commands: [{ on: kafka1, step: stop_kafka_brokers, hangs: always }]
-        expect: { path: [..., stop_kafka_brokers, hand_over, give_up] }
+        expect: { path: [..., stop_kafka_brokers, escalate] }
       - row: the backup fails
         commands: [{ on: zk1, step: back_up_data, fails: always }]
-        expect: { path: [..., back_up_data, hand_over, give_up] }
+        expect: { path: [..., back_up_data, escalate] }
       - row: the backup hangs
         commands: [{ on: zk1, step: back_up_data, hangs: always }]
-        expect: { path: [..., back_up_data, hand_over, give_up] }
+        expect: { path: [..., back_up_data, escalate] }
       - row: starting the holder fails
         commands: [{ on: zk1, step: start_holder, fails: always }]
-        expect: { path: [..., start_holders, start_holder, hand_over, give_up] }
+        expect: { path: [..., start_holders, start_holder, escalate] }
       - row: starting the holder hangs
         commands: [{ on: zk1, step: start_holder, hangs: always }]
-        expect: { path: [..., start_holders, start_holder, hand_over, give_up] }
+        expect: { path: [..., start_holders, start_holder, escalate] }
       - row: starting the first empty member fails
         commands: [{ on: zk2, step: start_empty_member, fails: always }]
-        expect: { path: [..., start_empty_members, start_empty_member, hand_over, give_up] }
+        expect: { path: [..., start_empty_members, start_empty_member, escalate] }
       - row: starting the first empty member hangs
         commands: [{ on: zk2, step: start_empty_member, hangs: always }]
-        expect: { path: [..., start_empty_members, start_empty_member, hand_over, give_up] }
+        expect: { path: [..., start_empty_members, start_empty_member, escalate] }
       - row: starting the other empty member fails
         commands: [{ on: zk3, step: start_other_empty_member, fails: always }]
-        expect: { path: [..., start_other_members, start_other_empty_member, hand_over, give_up] }
+        expect: { path: [..., start_other_members, start_other_empty_member, escalate] }
       - row: starting the other empty member hangs
         commands: [{ on: zk3, step: start_other_empty_member, hangs: always }]
-        expect: { path: [..., start_other_members, start_other_empty_member, hand_over, give_up] }
+        expect: { path: [..., start_other_members, start_other_empty_member, escalate] }
       - row: starting a broker fails
         commands: [{ on: kafka1, step: start_broker, fails: always }]
-        expect: { path: [..., start_brokers, start_broker, hand_over, give_up] }
+        expect: { path: [..., start_brokers, start_broker, escalate] }
       - row: starting a broker hangs
         commands: [{ on: kafka1, step: start_broker, hangs: always }]
-        expect: { path: [..., start_brokers, start_broker, hand_over, give_up] }
+        expect: { path: [..., start_brokers, start_broker, escalate] }
     expect:
       outcome: escalated
       notices: [..., { to: oncall, severity: critical, says: Stopped at }]
 
   - case: a member with data is not started while an empty member is running
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 3m, kill: zk1 }, { at: 4m15s, start: zk2 }]
-    expect: { outcome: escalated, path: [..., start_holders, start_holder, hand_over, give_up] }
+    expect: { outcome: escalated, path: [..., start_holders, start_holder, escalate] }
 
   - case: the trusted member responds once and then crashes
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m32s, kill: zk1 }]
     expect:
       outcome: escalated
-      path: [..., start_holder, trusted_member_answers, hand_over, give_up]
+      path: [..., start_holder, trusted_member_answers, escalate]
       commands: [{ kafka1: stop kafka }, { kafka2: stop kafka }, { zk1: script }]
-      notices: [..., { severity: critical, says: Brokers were stopped }]
+      notices: [..., { severity: critical, says: Left behind }]
 
   - case: no empty member is started without the trusted one
     cluster: { zookeeper: { zk4: {}, zk5: {} } }
     timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m33s, kill: zk1 }]
-    expect: { outcome: escalated, path: [..., start_empty_members, ..., "start_empty_members[1]/start_empty_member", hand_over, give_up] }
+    expect: { outcome: escalated, path: [..., start_empty_members, ..., "start_empty_members[1]/start_empty_member", escalate] }
 
   - case: no leader is elected
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     durations: { election: 3m }
-    expect: { outcome: escalated, path: [..., trusted_member_leads, hand_over, give_up] }
+    expect: { outcome: escalated, path: [..., trusted_member_leads, escalate] }
 
   - case: no further member is started if the member with the data does not lead
     cluster: { zookeeper: { zk4: {}, zk5: {} } }
     timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m43s, kill: zk1 }]
-    expect: { outcome: escalated, path: [..., start_other_members, ..., "start_other_members[1]/start_other_empty_member", hand_over, give_up] }
+    expect: { outcome: escalated, path: [..., start_other_members, ..., "start_other_members[1]/start_other_empty_member", escalate] }
 
   - case: an empty member that does not join escalates
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m42s, hang: zk3 }]
-    expect: { outcome: escalated, path: [..., start_other_empty_member, other_member_serves, hand_over, give_up] }
+    expect: { outcome: escalated, path: [..., start_other_empty_member, other_member_serves, escalate] }
 
   - case: the brokers stay stopped if the quorum is lost again
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 6m, kill: [zk1, zk2] }]
     expect:
       outcome: escalated
-      path: [..., settle, start_brokers, start_broker, hand_over, give_up]
-      notices: [..., { says: "0 of 3 members serve, and the quorum is 2" }]
+      path: [..., settle, start_brokers, start_broker, escalate]
+      notices: [..., { says: "Left behind" }]
 
   - case: brokers start only after their old sessions have expired, however short the settle time is
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]

@@ -9,17 +9,14 @@ steps:
   - id: look
     probe: { targets: primary_brokers, tcp: { port: broker } }
     timeout: 5s
-  - id: is_it_there
-    choose:
-      - when: steps.look.results.exists(r, r.open)
-        next: done
-      - otherwise: take_over
-      - if_unknown: take_over
+  - title: Is the primary reachable?
+    if: steps.look.results.exists(r, r.open)
+    then:
+      - finish: { outcome: succeeded }
+    if_unknown: continue
   - id: take_over
     run: { targets: control, command: [/opt/failover/promote, us-west-2], effect: promotes }
     timeout: 5m
   - id: switch
     run: { targets: control, command: [/opt/failover/switch, producers, us-west-2, "100"], effect: changes }
     timeout: 5m
-  - id: done
-    finish: { outcome: succeeded }

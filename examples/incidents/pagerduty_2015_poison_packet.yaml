@@ -8,14 +8,11 @@ targets: { ensemble: { role: zookeeper } }
 steps:
   - id: look
     probe: { targets: "ensemble.filter(n, n.name == parameters.member)", tcp: { port: client } }
-  - id: is_it_open
-    choose:
-      - when: steps.look.results.all(r, r.open)
-        next: all_is_well
-      - otherwise: start_it
-      - if_unknown: start_it
-  - id: all_is_well
-    finish: { outcome: not_needed }
+  - title: Is the port open?
+    if: steps.look.results.all(r, r.open)
+    then:
+      - finish: { outcome: not_needed }
+    if_unknown: continue
   - id: start_it
     run: { targets: "ensemble.filter(n, n.name == parameters.member)", service: zookeeper, do: start }
     timeout: 1m

@@ -66,7 +66,7 @@ package struct Coverage: Hashable, Sendable {
 extension TestFile {
     /// Reports the names in the file that the runbook does not have.
     package func problems(against plan: Plan) -> [Diagnostic] {
-        let steps = plan.states.map(\.state.step.text)
+        let steps = plan.states.filter { $0.state.origin != .implied }.map(\.state.step.text)
         let known = Dictionary(grouping: plan.transitions) { $0.step.text }.mapValues { $0.map(\.exit.text) }
         var diagnostics: [Diagnostic] = []
         for exemption in self.exemptions {

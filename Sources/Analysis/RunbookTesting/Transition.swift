@@ -58,11 +58,13 @@ extension Plan {
     /// All transitions that a run can take, in runbook order.
     ///
     /// The steps of called runbooks are left to their own tests. The exits that all steps share are also omitted:
-    /// cancellation, and refusal because a configured selection is empty.
+    /// cancellation, refusal because a configured selection is empty, and the default route for an unknown condition.
     package var transitions: [Transition] {
         let all = self.ownRegions.flatMap { region in
             self[region].states.filter { $0.origin != .implied }.flatMap { state in
-                state.exits.map { exit, destination in
+                state.exits.filter { $0.exit != .isUnknown || self.isOwnRoute($0.destination, in: region) }.map {
+                    exit,
+                    destination in
                     Transition(
                         step: state.step,
                         exit: exit,
@@ -75,6 +77,18 @@ extension Plan {
         // The sort must be stable, which the language does not promise.
         return all.enumerated().sorted { ($0.element.place.line, $0.offset) < ($1.element.place.line, $1.offset) }
             .map(\.element)
+    }
+
+    /// Whether the route for an unknown condition belongs to one step, and is not a default.
+    private func isOwnRoute(_ destination: Destination, in region: RegionID) -> Bool {
+        let states = self[region].states
+        guard case .state(let index) = destination, states[index].origin == .implied else {
+            return true
+        }
+        let users = states.count {
+            if case .choose(let action) = $0.action { action.ifUnknown == destination } else { false }
+        }
+        return if case .finish(_, .some) = states[index].action { users == 1 } else { false }
     }
 
     /// The runbook's own step lists, in file order.

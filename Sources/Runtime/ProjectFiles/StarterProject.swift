@@ -46,17 +46,12 @@ package enum StarterProject {
         parameters:
           name: { type: string, default: world }
 
+        report_to: [oncall]   # this channel receives the run's ending
         steps:
           - id: greet
+            title: Say hello
             run: { local: true, command: [echo, "Hello, ${{ parameters.name }}"], effect: reads }
-
-          - id: report
-            notify: { channels: [oncall], severity: info, message: "${{ steps.greet.results[0].stdout }}" }
-
-        # These steps run if the run fails.
-        on_failure:
-          - id: alert
-            notify: { channels: [oncall], severity: warning, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+          - finish: { outcome: succeeded, message: "${{ steps.greet.results[0].stdout }}" }
 
         """
 

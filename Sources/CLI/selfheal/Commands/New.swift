@@ -77,147 +77,118 @@ enum Skeleton {
             targets:
               \(targets)         # a role from your configuration
 
-            steps:
             \(body)
             """
     }
 
     private static let service = """
-          - id: check
-            probe: { targets: servers, http: { port: main, path: / } }   # 'main' is the node's 'port'
+        define:
+          unhealthy: steps.check.results.filter(r, !r.answered || r.status != 200).map(r, r.target)
 
-          - id: route
-            choose:
-              - when: steps.check.results.all(r, r.answered && r.status == 200)
-                next: not_needed
-              - otherwise: restart
-              - if_unknown: escalate             # never act on an unknown state
+        report_to: [oncall]                      # this channel receives the run's ending
+        if_failed: escalate
+        steps:
+          - id: check
+            title: Check every server
+            probe: { targets: servers, http: { port: main, path: / } }   # 'main' is the node's 'port'
+          - title: Is every server healthy?      # if this is unknown, the run escalates and takes no action
+            if: size(unhealthy) == 0
+            then:
+              - finish: { outcome: not_needed }
 
           - id: restart
+            title: Restart the unhealthy servers
             run:
-              targets: steps.check.results.filter(r, !r.answered || r.status != 200).map(r, r.target)
+              targets: unhealthy
               service: web                       # an entry under 'services:' in your configuration
               do: restart
             timeout: 1m
             verify: { http: { port: main, path: / }, expect: result.answered && result.status == 200, every: 2s }
-            if_failed: escalate
-
-          - id: done
-            finish: { outcome: succeeded }
-          - id: not_needed
-            finish: { outcome: not_needed }
-
-          - id: escalate
-            notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }}: ${{ run.reason }}" }
-          - id: give_up
-            finish: { outcome: escalated }
 
         """
 
     private static let repair = """
+        define:
           # A member that refuses the connection is down. One that responds but is not serving is waiting for a quorum.
+          down: steps.look.results.filter(r, !r.answered).map(r, r.target)
+
+        report_to: [oncall]                      # this channel receives the run's ending
+        if_failed: escalate
+        steps:
           - id: look
             title: Check every member before changing anything
             probe: { targets: members, zookeeper: { ask: [srvr] } }
-
-          - id: route
-            choose:
-              - when: steps.look.results.all(r, r.serving)
-                next: not_needed
-              - when: steps.look.results.exists(r, !r.answered)
-                next: may_i
-              - otherwise: hand_over             # they are running but not serving, so a start would not help
-              - if_unknown: hand_over            # never act on an unknown state
+          - title: Is every member serving?      # if this is unknown, the run escalates and takes no action
+            if: steps.look.results.all(r, r.serving)
+            then:
+              - finish: { outcome: not_needed }
+          - title: A member is down
+            ensure: size(down) > 0
+            else: The members are running but not serving, so a start would not help.
 
           - id: may_i
+            title: Start the members that are down?
             approve:
-              message: |
-                Start ${{ steps.look.results.filter(r, !r.answered).map(r, r.target.name) }} of ${{ cluster.name }}?
+              message: Start ${{ down }} of ${{ cluster.name }}?
               from: [role:sre]
               timeout: 15m
               on_timeout: refused
-            if_failed: hand_over
-
-          - id: start_each
-            for_each:
-              as: member
-              in: steps.look.results.filter(r, !r.answered).map(r, r.target)
+          - title: Start each member
+            for_each: { as: member, in: down }
             steps:
               - id: start
-                run: { targets: "[member]", service: zookeeper, do: start }
+                title: Start the member
+                run: { targets: member, service: zookeeper, do: start }
                 # With a quorum, the member copies the data from the others. Without one, empty members could lose it.
-                require: size(members.filter(m, m.serving)) >= quorum(members)
+                require: has_quorum(members)
                 timeout: 1m
                 verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
-            if_failed: hand_over
-
-          - id: serves
-            wait: { targets: members, zookeeper: { ask: [srvr] }, until: "results.all(r, r.serving)", every: 2s }
+          - title: Wait until all members are serving
+            wait: { targets: members, zookeeper: { ask: [srvr] }, until: result.serving, every: 2s }
             timeout: 2m
-            if_failed: hand_over
-
-          - id: done
-            finish: { outcome: succeeded }
-          - id: not_needed
-            finish: { outcome: not_needed }
-
-          - id: hand_over
-            notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }}: ${{ run.reason }}" }
-          - id: give_up
-            finish: { outcome: escalated }
 
         """
 
     private static let rolling = """
-          - id: healthy_before
-            title: Check that all members are serving
-            wait: { targets: members, zookeeper: { ask: [srvr] }, until: "results.all(r, r.serving)", every: 2s }
+        report_to: [oncall]                      # this channel receives the run's ending
+        if_failed: escalate
+        steps:
+          - title: Check that all members are serving
+            wait: { targets: members, zookeeper: { ask: [srvr] }, until: result.serving, every: 2s }
             timeout: 1m
-            if_failed: hand_over
-
           - id: may_i
+            title: Restart the members?
             approve:
               message: Restart ${{ size(members) }} members of ${{ cluster.name }}, one at a time?
               from: [role:sre]
               timeout: 15m
               on_timeout: refused
-            if_failed: hand_over
 
-          - id: each
+          - title: Restart each member
             for_each:
               as: member
               in: members.sortBy(n, n.mode == 'leader')   # the leader goes last, so there is only one election
-              stop_after_failures: 1
             steps:
               - id: restart
-                run: { targets: "[member]", service: zookeeper, do: restart }
+                title: Restart the member
+                run: { targets: member, service: zookeeper, do: restart }
                 timeout: 2m
                 require: size(members.filter(m, m.serving)) > quorum(members)
-              - id: serves_again
-                wait: { targets: members, zookeeper: { ask: [srvr] }, until: "results.all(r, r.serving)", every: 2s }
+              - title: Wait until all members are serving again
+                wait: { targets: members, zookeeper: { ask: [srvr] }, until: result.serving, every: 2s }
                 timeout: 5m
-            if_failed: hand_over
-
-          - id: done
-            finish: { outcome: succeeded }
-
-          - id: hand_over
-            notify: { channels: [oncall], severity: critical, message: "Stopped at ${{ run.step }}: ${{ run.reason }}" }
-          - id: give_up
-            finish: { outcome: escalated }
 
         """
 
     private static let report = """
+        steps:
           - id: look
+            title: Check every member
             probe: { targets: members, zookeeper: { ask: [srvr] } }
-
-          - id: tell
+          - title: Report the result
             notify:
               channels: [oncall]
-              severity: info
-              message: |
-                ${{ size(steps.look.results.filter(r, r.serving)) }} of ${{ size(members) }} members are serving.
+              message: ${{ size(steps.look.results.filter(r, r.serving)) }} of ${{ size(members) }} members are serving.
 
         """
 }

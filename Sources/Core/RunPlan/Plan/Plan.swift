@@ -90,8 +90,9 @@ package struct Plan: Hashable, Sendable, Codable {
         self.selections.first { $0.name == name }
     }
 
+    /// The number of steps that the author wrote.
     package var stateCount: Int {
-        self.regions.reduce(0) { $0 + $1.states.count }
+        self.regions.reduce(0) { $0 + $1.states.count { $0.origin != .implied } }
     }
 
     /// Every state of every region, in the order the runbook has them.

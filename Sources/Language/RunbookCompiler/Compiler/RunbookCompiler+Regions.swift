@@ -208,7 +208,7 @@ extension RunbookCompiler {
         for (name, index) in indices {
             known[index] = name
         }
-        known.removeAll(where: \.isEmpty)
+        known.removeAll { $0.isEmpty || self.environment.steps.step(named: $0)?.origin != nil }
         let meant = DidYouMean.suggestion(for: step.value, among: known)
         let near = meant.flatMap { indices[$0] }
         let shown = Set(known.prefix(12) + [meant].compactMap { $0 }).sorted()

@@ -136,7 +136,7 @@ enum RouteRules {
             return []
         }
         let hand = region.steps[index + 1].name.value
-        guard let route = step.routes.first(where: { $0.step.value == hand }) else {
+        guard let route = step.routes.first(where: { $0.isJump && $0.step.value == hand }) else {
             return []
         }
         return [

@@ -11,7 +11,7 @@ extension RunbookParser {
     /// The most branches, groups and routes with steps that may lie around a step.
     static let nestingLimit = 10
 
-    func layOut(_ blocks: [Block], _ defaults: Block.Defaults = Block.Defaults()) -> [StepSyntax] {
+    func layOut(_ blocks: [Block], _ defaults: Block.Defaults? = nil) -> [StepSyntax] {
         StepLayout.steps(of: blocks, defaults, names: self.sink.runbook?.names)
     }
 

@@ -24,24 +24,27 @@ struct StepLayout {
     /// The `finish` that all plain escalations of the list share.
     private var escalation: Block.Step?
     private let names: StepNames?
+    private let isMainList: Bool
 
-    static func steps(of blocks: [Block], _ defaults: Block.Defaults, names: StepNames?) -> [StepSyntax] {
+    /// Lays out a list; only the runbook's main list has `defaults`.
+    static func steps(of blocks: [Block], _ defaults: Block.Defaults?, names: StepNames?) -> [StepSyntax] {
         guard let first = blocks.entry else {
             return []
         }
-        var layout = StepLayout(names: names)
+        var layout = StepLayout(names: names, isMainList: defaults != nil)
         layout.placed.reserveCapacity(blocks.count)
         let end = Name(ListExit.end, at: first.span)
         // The run must not succeed after the runbook's own route for failures.
-        layout.add(blocks, defaults, before: end, afterFailure: nil, Surroundings())
+        layout.add(blocks, defaults ?? Block.Defaults(), before: end, afterFailure: nil, Surroundings())
         if let escalation = layout.escalation {
             layout.placed.append((escalation, end))
         }
         return layout.steps
     }
 
-    private init(names: StepNames?) {
+    private init(names: StepNames?, isMainList: Bool) {
         self.names = names
+        self.isMainList = isMainList
     }
 
     private var steps: [StepSyntax] {
@@ -137,7 +140,9 @@ struct StepLayout {
     }
 
     private mutating func escalate(at span: SourceSpan) -> Name {
-        let step = self.escalation ?? .escalation(named: self.names?.unique("escalate") ?? "escalate", at: span)
+        let step =
+            self.escalation
+            ?? .escalation(named: self.names?.escalation(isOfMainList: self.isMainList) ?? "escalate", at: span)
         self.escalation = step
         return Name(step.name.value, at: span)
     }

@@ -12,7 +12,7 @@ import RunbookYAML
 final class StepNames {
     /// The names that mean something else in routes and step keys.
     private static let reserved: Set<String> = [
-        "undo", "cleanup", "on_failure", "finally", "report_to", "fail", "continue", "may_it_start",
+        "undo", "cleanup", "on_failure", "finally", "report_to", "escalate", "fail", "continue", "may_it_start",
     ]
     private static let lengthLimit = 48
 
@@ -47,6 +47,11 @@ final class StepNames {
         }
         let digest = ContentDigest(of: Array(Self.text(of: body ?? step).utf8))
         return self.unique("\(name)_\(digest.description.suffix(4))")
+    }
+
+    /// Returns the name of a list's shared escalation, which is plain only in the runbook's main list.
+    func escalation(isOfMainList: Bool) -> String {
+        isOfMainList && !self.isWritten("escalate") ? "escalate" : self.unique("escalate")
     }
 
     /// Returns the name, with a number if it is taken.

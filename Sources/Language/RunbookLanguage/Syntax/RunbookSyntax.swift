@@ -282,6 +282,9 @@ package struct RouteSyntax: Sendable {
     package var outcome: Outcome
     package var key: SourceSpan
     package var step: Spanned<String>
+
+    /// Whether the author named the step; any other destination has the position of the key.
+    package var isJump: Bool { self.step.span != self.key }
 }
 
 /// A route that asks an operator, such as `if_failed: { ask: [role:sre] }`.

@@ -1,0 +1,44 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import RunbookSource
+import RunbookYAML
+import Testing
+
+/// Runs ShellCheck on the scripts inside the shipped runbooks and examples.
+///
+/// The parts of the failover are left out, because they assemble their scripts from expressions.
+@Suite struct RunbookScriptTests {
+    /// Returns each `script`, and the text after `sh -c` in each command.
+    private static func scripts(in node: YAMLNode) -> [String] {
+        let words = node.sequence?.map { $0.scalar?.text ?? "" } ?? []
+        let own = node["script"]?.scalar?.text ?? (words.starts(with: ["sh", "-c"]) ? words.dropFirst(2).first : nil)
+        return (own.map { [$0] } ?? []) + (node.sequence ?? node.mapping?.map(\.value) ?? []).flatMap(self.scripts)
+    }
+
+    @Test func `every script passes ShellCheck`() throws {
+        let directory = FileManager.default.temporaryDirectory.appending(path: "scripts-\(UUID())")
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: directory) }
+        var files: [String] = []
+        for parent in ["runbooks", "examples"] {
+            for name in try Repository.names(in: parent) where name.hasSuffix(".yaml") && !name.hasPrefix("failover_") {
+                let file = try Repository.file("\(parent)/\(name)")
+                let root = YAMLDocument.parse(SourceFile(path: file.path, text: file.text), features: .runbook).root
+                for (number, script) in (root.map(Self.scripts) ?? []).enumerated() {
+                    files.append("\(name)-\(number + 1)")
+                    try script.write(to: directory.appending(path: files[files.count - 1]), atomically: false, encoding: .utf8)
+                }
+            }
+        }
+        let (process, output) = (Process(), Pipe())
+        process.executableURL = URL(filePath: "/usr/bin/env")
+        process.arguments = ["shellcheck", "--shell=sh", "--format=gcc"] + files
+        (process.currentDirectoryURL, process.standardOutput, process.standardError) = (directory, output, output)
+        try process.run()
+        let findings = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+        process.waitUntilExit()
+        #expect(files.count > 20 && process.terminationStatus == 0, "\(findings)")
+    }
+}
