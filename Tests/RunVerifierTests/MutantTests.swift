@@ -31,36 +31,36 @@ import Testing
         Mutant(
             name: "brokers are started without looking at the quorum",
             runbook: zookeeper,
-            old: "        require: size(ensemble.filter(n, n.serving)) >= quorum(ensemble)\n        timeout: 5m",
-            new: "        timeout: 5m",
+            old: "            require: has_quorum(ensemble)\n",
+            new: "",
             breaks: "never 'start_brokers'"
         ),
         Mutant(
             name: "nothing is backed up",
             runbook: zookeeper,
             old: "  - id: back_up_data\n",
-            new: "  - id: back_up_data\n    when: 1 > 2\n",
+            new: "  - id: back_up_data\n        when: 1 > 2\n",
             breaks: "'back_up_data' before 'start_empty_member'"
         ),
         Mutant(
             name: "nobody waits for a holder to lead",
             runbook: zookeeper,
             old: "  - id: trusted_member_leads\n",
-            new: "  - id: trusted_member_leads\n    when: 1 > 2\n",
+            new: "  - id: trusted_member_leads\n        when: 1 > 2\n",
             breaks: "'trusted_member_leads' before 'start_other_empty_member'"
         ),
         Mutant(
             name: "giving up is not told",
             runbook: zookeeper,
-            old: "  - id: hand_over\n",
-            new: "  - id: hand_over\n    when: 1 > 2\n",
+            old: "report_to: [oncall]\n",
+            new: "",
             breaks: "a run that fails or escalates sends a notification"
         ),
         Mutant(
-            name: "a way out is not told",
+            name: "the wrong channel is told",
             runbook: zookeeper,
-            old: "  - id: cannot_tell\n    notify:\n      channels: [oncall]\n      severity: critical\n",
-            new: "  - id: cannot_tell\n    notify:\n      channels: [nobody]\n      severity: critical\n",
+            old: "report_to: [oncall]\n",
+            new: "report_to: [nobody]\n",
             breaks: "every path notifies 'oncall'"
         ),
         Mutant(
@@ -81,21 +81,21 @@ import Testing
             name: "the start is not announced",
             runbook: cascade,
             old: "  - id: announce_start\n",
-            new: "  - id: announce_start\n    when: 1 > 2\n",
+            new: "  - id: announce_start\n        when: 1 > 2\n",
             breaks: "'announce_start' before 'start_broker'"
         ),
         Mutant(
             name: "a broker is restarted instead of started",
             runbook: cascade,
-            old: "run: { targets: \"[node]\", service: kafka, do: start }",
+            old: "run: { targets: node, service: kafka, do: start }",
             new: "run: { targets: brokers, service: kafka, do: stop }",
             breaks: "the run takes down at most 0 of 'brokers'"
         ),
         Mutant(
             name: "the quorum is not looked at before a broker starts",
             runbook: cascade,
-            old: ": (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))\n",
-            new: ": true\n",
+            old: ": quorum_is_up && brokers",
+            new: ": brokers",
             breaks: "never 'start_broker'"
         ),
         Mutant(
@@ -122,36 +122,36 @@ import Testing
         Mutant(
             name: "a broker is restarted while another is away",
             runbook: roll,
-            old: "          brokers.all(b, b.serving)\n          && (size(ensemble) == 0",
-            new: "          (size(ensemble) == 0",
+            old: "require: brokers.all(b, b.serving) && quorum_is_up",
+            new: "require: quorum_is_up",
             breaks: "never 'restart_broker' unless brokers"
         ),
         Mutant(
             name: "logs are not copied before controllers start",
             runbook: controllers,
             old: "  - id: copy_logs\n",
-            new: "  - id: copy_logs\n    when: 1 > 2\n",
+            new: "  - id: copy_logs\n        when: 1 > 2\n",
             breaks: "'copy_logs' before 'start_controller'"
         ),
         Mutant(
             name: "nobody is asked before controllers start",
             runbook: controllers,
             old: "  - id: may_i_start\n",
-            new: "  - id: may_i_start\n    when: 1 > 2\n",
+            new: "  - id: may_i_start\n        when: 1 > 2\n",
             breaks: "'may_i_start' before 'start_controller'"
         ),
         Mutant(
             name: "what the broker had to say is not kept",
             runbook: missed,
             old: "  - id: keep_evidence\n",
-            new: "  - id: keep_evidence\n    when: 1 > 2\n",
+            new: "  - id: keep_evidence\n        when: 1 > 2\n",
             breaks: "'keep_evidence' before 'start_broker'"
         ),
         Mutant(
             name: "nobody hears what fills the disks",
             runbook: disk,
             old: "  - id: tell_what_is_full\n",
-            new: "  - id: tell_what_is_full\n    when: 1 > 2\n",
+            new: "  - id: tell_what_is_full\n        when: 1 > 2\n",
             breaks: "'tell_what_is_full' before 'give_up_reserve'"
         ),
         Mutant(

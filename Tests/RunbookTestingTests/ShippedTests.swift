@@ -45,8 +45,8 @@ import Testing
     @Test(arguments: [
         Mutant(
             runbook: "rolling_restart_zookeeper",
-            original: "- if_unknown: not_whole",
-            planted: "- if_unknown: announce_start"
+            original: "if_unknown: *not_whole",
+            planted: "if_unknown: continue"
         ),
         Mutant(
             runbook: "rolling_restart_zookeeper",
@@ -55,8 +55,8 @@ import Testing
         ),
         Mutant(
             runbook: "rolling_restart_zookeeper",
-            original: "in: steps.look.results.sortBy(r, r.target.name).sortBy(r, r.mode == 'leader').map",
-            planted: "in: steps.look.results.sortBy(r, r.target.name).sortBy(r, r.mode != 'leader').map"
+            original: "sortBy(r, r.mode == 'leader').map",
+            planted: "sortBy(r, r.mode != 'leader').map"
         ),
         Mutant(runbook: "zookeeper_member_lost", original: "      needed: 2", planted: "      needed: 1"),
         Mutant(
@@ -64,18 +64,18 @@ import Testing
             original: "all(s, s.epoch < r.epoch)",
             planted: "all(s, s.epoch > r.epoch)"
         ),
-        Mutant(runbook: "cascade_failure", original: "      serial: 1", planted: "      serial: 2"),
+        Mutant(runbook: "cascade_failure", original: "in: fallen }", planted: "in: fallen, serial: 2 }"),
         Mutant(
             runbook: "cascade_failure",
-            original: "+ duration('3s') : parameters.settle_time",
-            planted: "- duration('17s') : duration('1s')"
+            original: "+ duration('3s')",
+            planted: "- duration('17s')"
         ),
         Mutant(
             runbook: "zookeeper_quorum_loss",
-            original: "        require: empty.all(e, !e.answered)\n",
+            original: "            require: empty.all(e, !e.answered)\n",
             planted: ""
         ),
-        Mutant(runbook: "restart_service", original: "    if_in_doubt: what_next\n", planted: ""),
+        Mutant(runbook: "restart_service", original: "    if_in_doubt: continue\n", planted: ""),
         Mutant(
             runbook: "multi_dc_failover",
             original: "exit_status != 0\n        next: ask_cto",

@@ -60,8 +60,8 @@ enum TestFixture {
         return report
     }
 
-    /// Returns the tutorial runbook, which starts stopped members after approval.
+    /// Returns a runbook that starts stopped members after approval.
     static func firstRunbook() throws -> Plan {
-        try self.plan(text: self.text("examples/first_runbook.yaml"))
+        try self.plan(text: self.text("Tests/Fixtures/first_runbook_with_jumps.yaml"))
     }
 }
