@@ -53,6 +53,13 @@ struct Transcript {
         self.machine = RunMachine(binding: binding)
     }
 
+    /// Returns the codes of a runbook's errors.
+    static func errors(in runbook: String, calling others: [String: String] = [:]) -> [Int] {
+        let loader = RunbookLoader { path in others[path].map { SourceFile(path: path, text: $0) } }
+        return CheckedRunbook(path: "runbook.yaml", text: runbook, loader: loader).diagnostics
+            .filter { $0.severity == .error }.map { Int($0.code.number) }
+    }
+
     // MARK: Events
 
     /// Sends one event and returns the resulting effects, without notes.
@@ -342,6 +349,7 @@ extension Inventory {
         let brokers = (1...2).map { number in
             var node = Node(name: NodeName("b\(number)"), host: "10.0.1.\(number)", roles: ["kafka_broker"])
             node.ports = ["broker": 9092]
+            node.labels = ["tier": number == 1 ? "canary" : "main"]
             return node
         }
         let services = ["zookeeper", "kafka"].map { name in

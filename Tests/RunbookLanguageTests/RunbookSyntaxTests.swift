@@ -58,7 +58,7 @@ import Testing
     @Test func `a lock is a name, or a name with a wait`() throws {
         let source = MarkedSource(runbook(withHead: "locks: [cluster, { name: brokers, wait: 5m }]"))
         let locks = try self.parse(source).locks
-        #expect(locks.map(\.name.value) == ["cluster", "brokers"])
+        #expect(locks.map(\.name.text) == ["cluster", "brokers"])
         #expect(locks.map { $0.wait?.value } == [nil, .minutes(5)])
     }
 

@@ -236,7 +236,7 @@ import Testing
         )
     }
 
-    @Test(arguments: [("size", "0", "1"), ("size", "0%", "1"), ("size", "101%", "1"), ("max_failures", "some", "1")])
+    @Test(arguments: [("size", "0", "1"), ("size", "0%", "1"), ("size", "101%", "1"), ("max_failures", "-1", "1")])
     func `a target count is a number or a percentage`(key: String, text: String, example: String) {
         expectProblem(
             107,

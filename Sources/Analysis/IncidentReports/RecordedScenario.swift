@@ -23,7 +23,7 @@ struct RecordedScenario {
     var lines: [String] {
         let settings = self.binding.plan.allSettings.map { ($0.setting.name, $0.setting.value.text) }
         let values: JSON = [
-            "parameters": .sorted(self.binding.parameters.mapValues(\.text)),
+            "parameters": .sorted(self.binding.parameters.mapValues(ParameterText.text)),
             "settings": .sorted(Dictionary(settings) { first, _ in first }),
         ]
         var lines = RecordedCluster(binding: self.binding, events: self.events, inputs: self.inputs).lines

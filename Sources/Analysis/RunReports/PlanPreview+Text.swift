@@ -72,9 +72,18 @@ extension PlanPreview.Step {
                 if case .user(let become)? = self.state.action.probe?.become { " (as user \(become.user))" } else { "" }
             lines.append("\(verb)  ssh: \(ShellWords.join(words))\(user)")
         }
-        if case .run(let action) = self.state.action, (self.targets?.most ?? 0) > 1 {
-            let alone = self.state.require == nil || action.batch.size == .number(1)
-            lines.append("batch   \(action.batch.summary)\(alone ? "" : "; one at a time, because of 'require'")")
+        lines += self.refusal.map { ["refused \($0)"] } ?? []
+        if case .run(let action) = self.state.action, let expected = action.expected {
+            let statuses = expected.map { $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound) to \($0.upperBound)" }
+            lines.append("success exit status \(statuses.joined(separator: ", "))")
+        }
+        if case .forEach(let loop) = self.state.action, self.refusal == nil {
+            lines += loop.computedSerial.map { ["serial  \(self.serial?.text ?? "'\($0.text)'") at once"] } ?? []
+            lines += loop.keepsGoing == true ? ["loop    tries every element, and then fails if any has failed"] : []
+        }
+        if let batch = self.batch, (self.targets?.most ?? 0) > 1 {
+            let alone = self.state.require == nil || batch.size == .number(1) && batch.computedSize == nil
+            lines.append("batch   \(batch.summary)\(alone ? "" : "; one at a time, because of 'require'")")
         }
         if let require = self.state.require {
             lines.append("only if \(require.text.shortened(to: room))")

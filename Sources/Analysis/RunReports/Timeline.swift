@@ -291,8 +291,12 @@ extension Action {
     ///
     /// A request ends with an HTTP status instead of an exit status.
     package func text(of report: CommandReport) -> String {
-        guard case .request = self.command, case .exited(let status) = report.ending else {
+        guard case .exited(let status) = report.ending else {
             return report.ending.text
+        }
+        guard case .request = self.command else {
+            let isDone = self.isDone(with: status)
+            return isDone ? status == 0 ? "done" : "done (exit status \(status))" : "exit status \(status)"
         }
         return status == 0 ? "no response" : "HTTP status \(status)"
     }

@@ -50,6 +50,9 @@ package struct Verification: Sendable {
                 help: "verify without '--config', or move each cluster's steps into a runbook that is verified alone"
             )
         }
+        if let problem = plan.problem(withNodesIn: parameters, inventory) {
+            throw Refusal(message: problem, help: "name one of them with '--param'")
+        }
         let actual = RunBinding(
             run: "verified",
             plan: plan,

@@ -71,11 +71,15 @@ package enum TrialRun {
         scenario.cluster.id = inventory.clusterID.isEmpty ? scenario.cluster.id : inventory.clusterID
         scenario.cluster.roles = inventory.roles ?? []
         let named = Set(plan.selections.flatMap { $0.nodes ?? [] })
+            .union(
+                plan.parameters.flatMap { one in one.kind.holdsNodes ? one.defaultValue.map(one.nodeNames) ?? [] : [] }
+            )
+        let labelled = plan.allSelections.flatMap { $0.labels ?? [] }.map(\.name)
         var counts: [[String]: Int] = [:]
         let foreign = plan.allSelections.filter { $0.cluster != nil }
         for var node in inventory.nodes {
             let cluster = node.cluster == inventory.home ? nil : inventory.name(ofCluster: node.cluster)
-            let kind = node.roles + [cluster ?? ""]
+            let kind = node.roles + [cluster ?? ""] + labelled.map { node.labels[$0] ?? "" }
             counts[kind, default: 0] += 1
             guard named.contains(node.name) || counts[kind, default: 0] <= self.nodesPerRole,
                 cluster == nil || foreign.contains(where: { $0.role.map(node.roles.contains) ?? true })
@@ -148,6 +152,9 @@ package enum TrialRun {
             case .duration: values[parameter.name] = "1m"
             case .choice(let choices): values[parameter.name] = choices.first
             case .secret: break
+            case .list: values[parameter.name] = "example"
+            case .node, .nodes:
+                values[parameter.name] = parameter.candidates(in: clusterState.cluster.inventory).first?.text
             }
         }
         return values

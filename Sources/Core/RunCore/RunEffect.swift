@@ -126,6 +126,8 @@ package struct Action: Hashable, Sendable {
     package var setting: Setting
     /// The number of bytes kept of each stream.
     package var outputLimit: Int
+    /// The exit statuses that mean success, or `nil` for zero alone; a request has its own statuses.
+    package var expected: [ClosedRange<Int>]?
     /// Whether secrets were substituted into it, which happens only when it is sent.
     package var holdsSecrets = false
     /// The time at which the machine requested it, which is a lower bound on its start.
@@ -143,11 +145,13 @@ package struct Action: Hashable, Sendable {
         timeout: Milliseconds,
         setting: Setting = Setting(),
         outputLimit: Int = CommandReport.outputLimit,
+        expected: [ClosedRange<Int>]? = nil,
         requestedAt: Instant
     ) {
         self.setting = setting
         self.outputLimit = outputLimit
         self.requestedAt = requestedAt
+        self.expected = expected
         self.effect = effect
         self.step = step
         self.target = target

@@ -170,7 +170,7 @@ extension Diagnostic {
             209,
             "selection '\(name)' has no criteria",
             at: span,
-            help: "give it a 'role', a 'datacenter' or 'nodes'"
+            help: "give it a 'role', a 'datacenter', 'labels' or 'nodes'"
         )
     }
 

@@ -112,7 +112,6 @@ extension Diagnostic {
     static func nothingPutIn(_ key: String, at span: SourceSpan) -> Self {
         let help =
             switch key {
-            case "locks", "name": "use a fixed lock name that covers all values"
             case "service": "write it as 'command: [systemctl, …]' with an 'effect:'"
             case "default": "a default must be a constant; compute other values in a 'set' step or where they are used"
             default: "write a fixed value, or put the expression in a 'message:'"

@@ -123,7 +123,10 @@ extension Diagnostic {
     }
 
     fileprivate init(_ mismatch: PreflightProblem, in runbook: RunbookFile) {
-        let selection = mismatch.selection.flatMap { runbook.selections[$0] }
+        let parameter = mismatch.selection.flatMap { Selection(name: $0).parameter }
+        let selection =
+            parameter.flatMap { runbook.root?["parameters"]?[$0]?.span }
+            ?? mismatch.selection.flatMap { runbook.selections[$0] }
         let place = runbook.place(of: mismatch) ?? mismatch.place.map { runbook.file.firstWord(at: $0) }
         self.init(
             code: Code(530),

@@ -251,7 +251,7 @@ struct SpanBuilder: Sendable {
             outcome = request.expected.contains { $0.contains(status) } ? "succeeded" : "failed"
         case (.exited(let status), _):
             command.span.attributes.append(Attribute("process.exit.code", status))
-            outcome = status == 0 ? "succeeded" : "failed"
+            outcome = command.action.isDone(with: status) ? "succeeded" : "failed"
         case (.signalled, _): outcome = "failed"
         case (.timedOut, _): outcome = "timed_out"
         case (.stopped, _): outcome = "cancelled"

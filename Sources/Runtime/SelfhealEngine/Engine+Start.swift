@@ -5,6 +5,7 @@ import AuditLog
 import HostCommands
 import Leadership
 import Monitoring
+import RunCore
 import RunExecutor
 package import RunPlan
 package import RunPorts
@@ -41,7 +42,7 @@ extension Engine {
             return try await self.drive(binding.run, observer: observer, waitsForLock: waitsForLock)
         }
         let doubt = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first
-        let refusal = binding.plan.refusalToOverride(with: binding.parameters) ?? doubt?.text
+        let refusal = binding.refusalToStart ?? doubt?.text
         let pin = StoredIncarnations.FirstPin(
             receiptsIn: self.receiptDirectory,
             term: Term(self.store.term),

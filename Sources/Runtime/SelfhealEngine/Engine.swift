@@ -253,7 +253,7 @@ package final class Engine: Sendable {
             parameters: JSON.object(
                 binding.shownParameters.map { JSONMember($0.name, .string($0.text)) }
             ).text,
-            locks: binding.plan.locks.map(\.name),
+            locks: binding.locks.map(\.name),
             state: RunState.running.rawValue,
             outcome: nil,
             updatedAt: now
@@ -335,7 +335,7 @@ package final class Engine: Sendable {
         // A run that has started already holds its locks. A new run accepts no operator input while it waits for them.
         let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1, limit: 1)
         let isNew = records.isEmpty
-        var refusal = isNew ? binding.plan.refusalToOverride(with: binding.parameters) : nil
+        var refusal = isNew ? binding.refusalToStart : nil
         if isNew, !despiteDoubt, refusal == nil {
             refusal = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first?
                 .text

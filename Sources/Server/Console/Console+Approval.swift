@@ -27,6 +27,7 @@ extension Console {
         var fields: Fields = [
             "run": Fields(run.summary), "cause": run.cause?.printableLines, "parameters": Fields.pairs(run.parameters),
             "refusal": refusal.map { isChanged ? "The request changed after you opened it." : $0.detail },
+            "paragraphs": Fields.prose(run.description),
             "isChanged": isChanged && gate != nil, "others": others, "seen": run.timelineLength,
             "comment": visit.form["comment"], "causeEnded": gate == nil ? nil : run.causeEnded?.printable,
             "changes": run.timeline.filter { $0.number >= seen && $0.weight != "detail" }.suffix(Self.changeLimit).map {

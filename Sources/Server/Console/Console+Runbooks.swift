@@ -42,6 +42,7 @@ extension Console {
             "inputs": runbook.parameters.filter { $0.type != "secret" && $0.isFixed != true }.map {
                 Fields($0, in: form)
             },
+            "paragraphs": Fields.prose(runbook.description),
             "hasClusters": clusters.count > 1, "clusterChoices": clusters, "key": Self.randomText(),
             "refusal": refusal?.detail,
             "mayForce": refusal?.kind == .conflict && visit.request.path.hasSuffix("/start"),

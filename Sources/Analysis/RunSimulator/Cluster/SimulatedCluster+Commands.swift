@@ -36,20 +36,24 @@ extension SimulatedCluster {
         let site = CommandSite(step: act.step.scenarioName(inPlanWithCleanup: self.hasCleanup), target: act.target)
         let verb = self.verb(of: act)
         let commandOverride = self.takeCommandOverride(at: site, verb: verb) { _ in true }
-        switch commandOverride?.kind {
-        case .fails(let status, let says):
+        func exit(_ given: Int, otherwise usual: Int, says: String) -> CommandBehavior {
+            let status = act.expected == nil || commandOverride?.hasStatus == true ? given : usual
             let stdout = commandOverride?.stdout ?? ""
             let report = CommandReport(.exited(status: status), standardOutput: stdout, standardError: says)
-            return CommandBehavior(length: command, report: report, happens: false)
+            guard act.isDone(with: status) else {
+                return CommandBehavior(length: command, report: report, happens: false)
+            }
+            var performance = self.perform(act, at: place, command: command)
+            performance.report = report
+            return performance
+        }
+        switch commandOverride?.kind {
+        case .fails(let status, let says): return exit(status, otherwise: act.failureStatus, says: says)
         case .hangs: return CommandBehavior(length: nil, report: CommandReport(.timedOut), happens: false)
         case .doubtful:
             let reason = act.target.map { "the connection to \($0) broke" } ?? "the command's result was lost"
             return CommandBehavior(length: command, report: CommandReport(.inDoubt(reason: reason)), happens: true)
-        case .succeeds(let says):
-            var performance = self.perform(act, at: place, command: command)
-            let stdout = commandOverride?.stdout ?? ""
-            performance.report = CommandReport(.exited(status: 0), standardOutput: stdout, standardError: says)
-            return performance
+        case .succeeds(let says): return exit(0, otherwise: act.successStatus, says: says)
         case nil:
             var performance = self.perform(act, at: place, command: command)
             performance.assumedFields = Set(["stdout", "stderr", "outputs"] + (verb == nil ? ["exit_status"] : []))
@@ -111,10 +115,14 @@ extension SimulatedCluster {
 
     private mutating func perform(_ act: Action, at place: Place?, command: Milliseconds) -> CommandBehavior {
         guard let place else {
-            return CommandBehavior(length: command, report: CommandReport(.exited(status: 0)), happens: true)
+            return CommandBehavior(
+                length: command,
+                report: CommandReport(.exited(status: act.successStatus)),
+                happens: true
+            )
         }
         var length = command
-        var status = 0
+        var status = act.successStatus
         let verb = self.verb(of: act) ?? act.effectClass.verb
         switch verb {
         case .stop, .restart:

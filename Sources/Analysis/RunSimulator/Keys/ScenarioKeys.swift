@@ -73,7 +73,7 @@ extension KeyTable {
                 default: "on_trigger",
                 "The start of the run."
             ),
-            Key("parameters", .map(.text), "The run's parameters, by name."),
+            Key("parameters", .map(.texts), "The run's parameters, by name."),
             Key("settings", .map(.text), "The settings of the runbook and of those that it calls, by name."),
             Key(
                 "until",

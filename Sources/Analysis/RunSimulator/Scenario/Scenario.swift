@@ -351,6 +351,8 @@ extension Scenario {
         package var nodes: [NodeName]
         package var kind: Kind
         package var stdout = ""
+        /// Whether the entry names an exit status, which the step's `expect_status` then judges.
+        package var hasStatus = false
         /// The entry applies only to the step's nth command on a target, counted from one.
         package var attempt: Int?
         /// The number of times that it applies, or `nil` for always.

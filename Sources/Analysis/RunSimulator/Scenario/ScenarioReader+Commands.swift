@@ -46,6 +46,7 @@ extension ScenarioReader {
         commandOverride.conditions = conditions
         commandOverride.attempt = attempt.map { Int($0) }
         commandOverride.stdout = stdout ?? ""
+        commandOverride.hasStatus = node.pair("exit_status") != nil || node.pair("status") != nil
         return commandOverride
     }
 

@@ -87,7 +87,10 @@ package struct ScenarioReader {
         scenario.start = fields.take("start").flatMap(self.start) ?? scenario.start
         for (key, property) in [("parameters", \Scenario.parameters), ("settings", \Scenario.settings)] {
             scenario[keyPath: property] = fields.named(key).compactMap { pair in
-                fields.text(of: pair.value, pair.key.text).map {
+                let list = pair.value.sequence.map { _ in
+                    JSON.array(fields.texts(of: pair.value, pair.key.text).map { .string($0.text) }).text
+                }
+                return ((key == "parameters" ? list : nil) ?? fields.text(of: pair.value, pair.key.text)).map {
                     Scenario.Parameter(name: pair.key.text, text: $0, span: pair.key.span)
                 }
             }

@@ -8,7 +8,7 @@ import RunbookSource
 extension Simulation {
     func emptySelections() -> [Diagnostic] {
         self.plan.selections.compactMap { selection in
-            guard let role = selection.role,
+            guard selection.parameter == nil, let role = selection.role,
                 !self.clusterState.inventory.nodes.contains(where: { $0.roles.contains(role) }),
                 !self.plan.handlesEmpty(of: selection.name)
             else {

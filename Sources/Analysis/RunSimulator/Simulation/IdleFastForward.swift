@@ -79,6 +79,6 @@ extension Simulation {
 extension PlanTrigger {
     /// Whether the condition depends on time, so that the same facts can give another result later.
     fileprivate var readsTime: Bool {
-        ["observed_at", "elapsed"].contains { word in self.expressions.contains { $0.text.contains(word) } }
+        ["observed_at", "elapsed", "run.now"].contains { word in self.expressions.contains { $0.text.contains(word) } }
     }
 }

@@ -200,6 +200,10 @@ package struct Simulation {
             return (nil, diagnostics + [.noTrigger(plan.runbook, at: scenario.span)])
         }
         let simulation = Simulation(plan: plan, scenario: scenario, seed: seed, parameters: parameters)
+        if let problem = plan.problem(withNodesIn: parameters, simulation.clusterState.inventory) {
+            let help = "name a node of the scenario's 'cluster'"
+            return (nil, diagnostics + [.simulationParameter(problem, at: scenario.span, help: help)])
+        }
         let others = simulation.emptySelections() + simulation.unaskedAnswers() + simulation.strayMishaps()
         return (simulation, diagnostics + others)
     }

@@ -97,7 +97,8 @@ struct Oracle: Sendable {
     /// Returns the statuses to try for an action, besides its usual success and failure.
     func otherStatuses(of act: Action) -> [Int] {
         let all = if case .request = act.command { self.webStatuses } else { self.statuses }
-        return all.map(Int.init).filter { $0 != act.command.successStatus && $0 != act.command.failureStatus }
+        let accepted = (act.expected ?? []).map(\.lowerBound).filter { !all.contains(Int64($0)) }
+        return (all.map(Int.init) + accepted).filter { $0 != act.successStatus && $0 != act.failureStatus }
     }
 
     /// Whether some combinations of answers are not tried.

@@ -12,7 +12,7 @@ package enum SyntheticInventory {
     private static let quorumSize = 3
     /// The most nodes that a selection gets for the sake of a property, because each multiplies the states.
     private static let growthLimit = 5
-    private static let shortNames = [
+    static let shortNames = [
         RoleTraits.zookeeper.name: "zk", RoleTraits.kafkaBroker.name: "kafka",
         RoleTraits.kraftController.name: "controller",
     ]
@@ -28,34 +28,57 @@ package enum SyntheticInventory {
         kafka: KafkaAssumptions = KafkaAssumptions()
     ) -> Inventory {
         var nodes: [Node] = []
-        for (selection, values) in self.selections(of: plan, parameters: parameters) {
+        for (selection, values) in self.selections(of: plan, parameters: parameters, in: nil) {
+            let labels = self.labels(of: selection, values)
             let given = selection.cluster.map { self.text(of: $0, values) }
             let cluster = given == ClusterScope.wildcard ? nil : given
             let datacenter = selection.datacenter.map { self.text(of: $0, values) } ?? cluster ?? ""
             let role = selection.role ?? "host"
-            let known = nodes.filter { node in
-                node.roles == [role] && (datacenter.isEmpty || node.datacenter == datacenter)
-                    && (given == ClusterScope.wildcard || node.cluster == cluster)
+            let alike = nodes.indices.filter { index in
+                nodes[index].roles == [role] && (datacenter.isEmpty || nodes[index].datacenter == datacenter)
+                    && (given == ClusterScope.wildcard || nodes[index].cluster == cluster)
             }
             let first = nodes.count
             defer {
                 for index in first..<nodes.count {
                     nodes[index].cluster = cluster
+                    nodes[index].labels = labels
                 }
             }
-            if let names = selection.nodes {
+            let parameterNodes = self.nodes(ofParameter: selection, values)
+            if parameterNodes == nil, let names = selection.nodes {
                 let computed = (selection.computedNodes ?? []).map { NodeName(self.text(of: $0, values)) }
                 for name in names + computed where !nodes.contains(where: { $0.name == name }) {
                     nodes.append(self.node(name, role, datacenter))
                 }
+                for index in 0..<first where (names + computed).contains(nodes[index].name) {
+                    nodes[index].labels.merge(labels) { own, _ in own }
+                }
                 continue
             }
             let usual = self.sizes[role] ?? (plan.assumptions?.quorums?.contains(role) ?? false ? self.quorumSize : 1)
-            let wanted = counts[selection.name] ?? self.size(of: selection.name, in: plan, usual: usual)
+            // Labels single out members of a cluster that exists, instead of enlarging it.
+            let isPart = !labels.isEmpty && usual > 1 && !alike.isEmpty
+            var wanted = counts[selection.name] ?? self.size(of: selection.name, in: plan, usual: isPart ? 1 : usual)
+            if parameterNodes != nil {
+                // A node of a quorum needs its peers.
+                wanted = usual > 1 && alike.isEmpty ? usual : 0
+            }
+            let fitting = alike.filter { index in labels.allSatisfy { nodes[index].labels[$0] ?? $1 == $1 } }
+            for index in isPart ? fitting.prefix(wanted) : [] {
+                nodes[index].labels.merge(labels) { own, _ in own }
+            }
+            let known = alike.filter { index in labels.allSatisfy { nodes[index].labels[$0] == $1 } }
             let prefix = self.shortNames[role] ?? role
             for _ in known.count..<max(wanted, known.count) {
-                let number = nodes.count { $0.roles == [role] } + 1
+                var number = nodes.count { $0.roles == [role] } + 1
+                while nodes.contains(where: { $0.name.text == "\(prefix)\(number)" }) {
+                    number += 1
+                }
                 nodes.append(self.node(NodeName("\(prefix)\(number)"), role, datacenter))
+            }
+            for name in parameterNodes ?? [] where !nodes.contains(where: { $0.name == name }) {
+                nodes.append(self.node(name, role, datacenter))
             }
         }
         var inventory = Inventory(
@@ -89,19 +112,22 @@ package enum SyntheticInventory {
         from configured: Inventory
     ) -> Inventory {
         let preferred = Set(parameters.values.map { NodeName($0.text) })
+            .union(plan.parameters.flatMap { one in parameters[one.name].map(one.nodeNames) ?? [] })
         let all =
             configured.nodes.filter { preferred.contains($0.name) }
             + configured.nodes.filter { !preferred.contains($0.name) }
         var chosen: Set<NodeName> = []
-        for (selection, values) in self.selections(of: plan, parameters: parameters) {
+        for (selection, values) in self.selections(of: plan, parameters: parameters, in: configured) {
+            let labels = self.labels(of: selection, values)
             let datacenter = selection.datacenter.map { self.text(of: $0, values) }
             let computed = (selection.computedNodes ?? []).map { NodeName(self.text(of: $0, values)) }
-            let names = selection.nodes.map { $0 + computed }
+            let names = self.nodes(ofParameter: selection, values) ?? selection.nodes.map { $0 + computed }
             let cluster = selection.cluster.map { self.text(of: $0, values) }
             let scope = configured.scope(ofCluster: cluster, role: selection.role)
             let selected = all.filter { node in
                 (selection.role.map(node.roles.contains) ?? true) && (datacenter.map { $0 == node.datacenter } ?? true)
                     && (names?.contains(node.name) ?? true) && scope.contains(node)
+                    && labels.allSatisfy { node.labels[$0] == $1 }
             }
             chosen.formUnion(selected.prefix(names == nil ? counts[selection.name] ?? .max : .max).map(\.name))
         }
@@ -154,10 +180,15 @@ package enum SyntheticInventory {
     private typealias BoundSelection = (selection: Selection, values: [String: Fact])
 
     /// The selections of the runbook and of those that it calls, each with the values that its templates read.
-    private static func selections(of plan: Plan, parameters: [String: Fact]) -> [BoundSelection] {
+    private static func selections(
+        of plan: Plan,
+        parameters: [String: Fact],
+        in configured: Inventory?
+    ) -> [BoundSelection] {
         let settings = plan.allSettings.map { ("settings.\($0.setting.name)", $0.setting.value) }
         let values = Dictionary(settings, uniquingKeysWith: { first, _ in first })
             .merging(parameters.map { ("parameters.\($0.key)", $0.value) }) { _, parameter in parameter }
+            .merging(self.fields(of: plan, parameters, in: configured)) { _, field in field }
         let lists = [Plan.main, plan.onFailure, plan.finally].compactMap { $0 }
         return plan.selections.map { ($0, values) } + lists.flatMap { self.calledSelections(in: $0, of: plan, values) }
     }
@@ -188,7 +219,13 @@ package enum SyntheticInventory {
         if case .literal(.string(let text)) = expression.root.kind {
             return .string(text)
         }
-        return expression.referencedPaths.first.flatMap { $0.path.count > 1 ? values["\($0.root).\($0.path[1])"] : nil }
+        return expression.referencedPaths.first.flatMap {
+            $0.path.count > 1 ? values[$0.path.joined(separator: ".")] ?? values["\($0.root).\($0.path[1])"] : nil
+        }
+    }
+
+    private static func labels(of selection: Selection, _ values: [String: Fact]) -> [String: String] {
+        Dictionary((selection.labels ?? []).map { ($0.name, self.text(of: $0.value, values)) }) { first, _ in first }
     }
 
     /// Keeps the quorum that the mode has, and adds it if the runbook does not select it.
@@ -259,7 +296,7 @@ package enum SyntheticInventory {
         plan.states.contains { _, state in
             let list: Expression? =
                 if case .forEach(let loop) = state.action { loop.elements } else { state.action.targets?.nodes }
-            return list?.cel.freeNames.contains(selection) == true && plan.holds(in: state) { $0.step == step }
+            return list?.mentions(selection) == true && plan.holds(in: state) { $0.step == step }
         }
     }
 

@@ -167,16 +167,22 @@ struct Applicability {
     /// Returns a step that keeps the limit only because a percentage of the simulated nodes is so few.
     private func widening(on selection: String, of few: Int, beyond most: Int) -> StepName? {
         let many = 1_000
-        return self.plan.states.map(\.state).first { state in
-            let width: TargetCount? =
-                switch state.action {
-                case .run(let run) where run.targets?.nodes.cel.freeNames.contains(selection) == true: run.batch.size
-                case .forEach(let loop) where loop.elements.cel.freeNames.contains(selection): loop.serial
-                default: nil
+        return self.verification.preview.steps.first { step in
+            let (list, width, computed): (Expression?, TargetCount?, Expression?) =
+                switch step.state.action {
+                case .run(let run): (run.targets?.nodes, step.batch?.size, run.batch.computedSize)
+                case .forEach(let loop): (loop.elements, step.serial, loop.computedSerial)
+                default: (nil, nil, nil)
                 }
-            return width.map { $0.resolved(of: few) <= most && $0.resolved(of: many) > most } ?? false
-                && self.plan.holds(in: state) { $0.action.acting?.effect.takesDown ?? false }
-        }?.step
+            // A width that is computed from anything but a value of the user may grow with the cluster too.
+            let mayGrow =
+                computed?.cel.referencedPaths.contains {
+                    !["parameters", "settings"].contains($0.root) || $0.path.joined(separator: ".") == selection
+                } ?? false
+            return list?.mentions(selection) == true
+                && (mayGrow || width.map { $0.resolved(of: few) <= most && $0.resolved(of: many) > most } ?? false)
+                && self.plan.holds(in: step.state) { $0.action.acting?.effect.takesDown ?? false }
+        }?.state.step
     }
 
     private func verdict(oneAtATime step: StepName) -> Verdict {

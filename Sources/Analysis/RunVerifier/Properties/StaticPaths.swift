@@ -50,7 +50,10 @@ struct StaticPaths {
         let parameters = plan.parameters.map { parameter in
             let value =
                 known?.contains("parameters.\(parameter.name)") == true ? self.binding.parameters[parameter.name] : nil
-            return CELRecord.Field(parameter.name, value?.value ?? Self.unknown)
+            return CELRecord.Field(
+                parameter.name,
+                parameter.kind.holdsNodes ? Self.unknown : value?.value ?? Self.unknown
+            )
         }
         // A parameter may name a node that only the real cluster has.
         let named = self.binding.parameters.values.map(\.text).filter { self.binding.inventory[NodeName($0)] == nil }
@@ -136,7 +139,8 @@ struct StaticPaths {
                 let given = call.arguments.first { $0.name == parameter.name }.map {
                     Self.value(of: $0.value.cel, scope)
                 }
-                let value = self.known == nil ? nil : given ?? parameter.defaultValue?.value
+                let value =
+                    self.known == nil || parameter.kind.holdsNodes ? nil : given ?? parameter.defaultValue?.value
                 return CELRecord.Field(parameter.name, value ?? Self.unknown)
             }
             inner = self.scope(parameters, call.settings, call.selections)
@@ -196,7 +200,7 @@ struct StaticPaths {
     /// The nodes of a selection by role; `nil` for other selections, and for a quorum that depends on an unknown mode.
     private func nodes(of selection: Selection) -> [CELValue]? {
         guard let role = selection.role, selection.nodes == nil, selection.datacenter == nil,
-            selection.cluster == nil
+            selection.cluster == nil, selection.labels == nil
         else {
             return nil
         }

@@ -67,8 +67,8 @@ enum Move: Hashable, Sendable {
         /// For a request, the status is an HTTP status.
         func report(on act: Action) -> CommandReport {
             switch self {
-            case .done, .doneBefore: CommandReport(.exited(status: act.command.successStatus))
-            case .failed: CommandReport(.exited(status: act.command.failureStatus))
+            case .done, .doneBefore: CommandReport(.exited(status: act.successStatus))
+            case .failed: CommandReport(.exited(status: act.failureStatus))
             case .timedOut, .timedOutAfterwards: CommandReport(.timedOut)
             case .doubtfulAndDone, .doubtful: CommandReport(.inDoubt(reason: "the connection broke"))
             case .unreachable: CommandReport(.notSent(reason: "no connection"))
@@ -90,21 +90,5 @@ extension Move {
             .limit, .deadline, .settled:
             false
         }
-    }
-}
-
-extension Action.Command {
-    var successStatus: Int {
-        if case .request(let request) = self { request.expected.first?.lowerBound ?? 200 } else { 0 }
-    }
-
-    /// A status that means definite failure.
-    ///
-    /// For a request, 5xx is avoided because it would be in doubt, which is a separate ending.
-    var failureStatus: Int {
-        guard case .request(let request) = self else {
-            return 1
-        }
-        return [404, 409, 400].first { status in !request.expected.contains { $0.contains(status) } } ?? 400
     }
 }

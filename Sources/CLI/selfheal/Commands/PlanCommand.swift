@@ -77,10 +77,16 @@ struct PlanCommand: AsyncParsableCommand {
         Terminal.output(
             "\(clusters.count > 1 ? "clusters" : "cluster") \(clusters.joined(separator: ", ")), plan \(plan.digest)"
         )
+        for lock in plan.hasComputedLocks ? binding.locks : [] {
+            Terminal.output("lock \(lock.name.printable)")
+        }
         for setting in plan.settings ?? [] {
             Terminal.output("setting \(setting.name): \(setting.value.text)")
         }
         Terminal.output("")
+        if let description = plan.description {
+            Terminal.output(description.asParagraphs + "\n")
+        }
         for (index, step) in preview.steps.enumerated() {
             let isOther = index > 0 && plan[step.region].role != plan[preview.steps[index - 1].region].role
             if let title = plan[step.region].role.title, isOther {
@@ -238,12 +244,23 @@ extension PlanPreview {
             }
             return .object(members)
         }
-        return .object([
-            JSONMember("runbook", .string(plan.runbook)), JSONMember("digest", .string(plan.digest)),
-            JSONMember("best_ms", .int(self.shortest.count)),
-            JSONMember("worst_ms", self.longest == Self.endless ? .null : .int(self.longest.count)),
-            JSONMember("dominating_step", self.dominating.map { .string($0.text) } ?? .null),
-            JSONMember("limits", limits), JSONMember("steps", .array(steps)),
-        ])
+        let description = plan.description.map { [JSONMember("description", .string($0))] } ?? []
+        return .object(
+            [
+                JSONMember("runbook", .string(plan.runbook)), JSONMember("digest", .string(plan.digest)),
+                JSONMember("best_ms", .int(self.shortest.count)),
+                JSONMember("worst_ms", self.longest == Self.endless ? .null : .int(self.longest.count)),
+                JSONMember("dominating_step", self.dominating.map { .string($0.text) } ?? .null),
+                JSONMember("limits", limits), JSONMember("steps", .array(steps)),
+            ] + description
+        )
+    }
+}
+
+extension String {
+    /// A description for the terminal, marked so that its lines cannot be mistaken for steps.
+    var asParagraphs: String {
+        let lines = self.printableLines.split(separator: "\n", omittingEmptySubsequences: false)
+        return lines.dropLast(lines.last == "" ? 1 : 0).map { $0.isEmpty ? "|" : "| \($0)" }.joined(separator: "\n")
     }
 }

@@ -123,8 +123,8 @@ struct Verify: ParsableCommand {
             written = try PreparedRun.settle(written, by: configuration)
         }
         let plan = try SettingValues.settle(written, self.settings)
-        let values = try ParameterValues.read(self.parameters, for: plan)
         let (kafka, counts) = (try self.kafka(), try self.counts(plan))
+        let values = try self.values(for: plan, counts: counts, in: configuration?.inventory(for: plan))
         let inventory =
             configuration.map {
                 SyntheticInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory(for: plan))
@@ -241,6 +241,24 @@ struct Verify: ParsableCommand {
             try self.refuse("'--mode' cannot be used with '--config': the configured nodes decide the mode")
         }
         return try ConfigurationOption.parse(["--config=\(path)"]).loadForReading().selectingOrExit(self.cluster.name)
+    }
+
+    /// Reads the parameters, and chooses nodes for the node parameters without a value.
+    private func values(for plan: Plan, counts: [String: Int], in configured: Inventory?) throws -> [String: Fact] {
+        let given = Set(self.parameters.map { String($0.prefix { $0 != "=" }) })
+        let chosen = SyntheticInventory.chosenNodes(for: plan, besides: given, counts: counts, from: configured)
+            .sorted { $0.key < $1.key }
+        let options = self.parameters + chosen.map { "\($0.key)=\(ParameterText.text(of: $0.value))" }
+        let values = try ParameterValues.read(options, for: plan)
+        if let problem = configured.flatMap({ plan.problem(withNodesIn: values, $0) }) {
+            try self.refuse(problem)
+        }
+        for (name, value) in chosen {
+            Terminal.printMessage(
+                "Assuming \(value.text) for the parameter '\(name)'; '--param \(name)=…' changes that."
+            )
+        }
+        return values
     }
 
     /// Returns the names of the values that are fixed.

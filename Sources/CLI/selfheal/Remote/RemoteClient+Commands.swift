@@ -88,6 +88,7 @@ extension RemoteClient {
             return Terminal.output(try JSONEncoding.encode(plan).prettyText)
         }
         var lines = ["\(plan.runbook), plan \(plan.digest)", ""]
+        lines += plan.description.map { [$0.asParagraphs, ""] } ?? []
         for step in plan.steps {
             let indent = String(repeating: "    ", count: step.depth)
             let region = ["on_failure", "finally"].contains(step.region) ? "\(step.region): " : ""

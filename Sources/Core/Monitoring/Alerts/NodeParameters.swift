@@ -19,6 +19,9 @@ package struct NodeParameters: Hashable, Sendable {
     private var names: Set<String> = []
     /// The parameters in the runbook's own `targets`, with the roles of those selections; `nil` stands for any role.
     private var targets: [String: Set<String?>] = [:]
+    /// The parameters of the types `node` and `nodes`, and the inventory if there are any.
+    private var declared: [String: PlanParameter] = [:]
+    private var inventory: Inventory?
     /// The nodes by their normalized names and hosts.
     private var nodes: [String: [Candidate]] = [:]
 
@@ -31,6 +34,10 @@ package struct NodeParameters: Hashable, Sendable {
             for name in selection.nodeParameters {
                 self.targets[name, default: []].insert(selection.role)
             }
+        }
+        for parameter in plan.parameters where parameter.kind.holdsNodes {
+            self.declared[parameter.name] = parameter
+            self.inventory = inventory
         }
         self.names = plan.nodeParameters.intersection(given)
         for node in self.names.isEmpty ? [] : inventory.nodes {
@@ -46,8 +53,14 @@ package struct NodeParameters: Hashable, Sendable {
         guard self.names.contains(parameter) else {
             return label
         }
-        let matches = self.matches(of: parameter, for: label)
-        return matches.count == 1 ? matches[0] : label
+        func name(_ label: String) -> String {
+            let matches = self.matches(of: parameter, for: label)
+            return matches.count == 1 ? matches[0] : label
+        }
+        guard case .nodes? = self.declared[parameter]?.kind, let labels = ParameterText.elements(of: label) else {
+            return name(label)
+        }
+        return ParameterText.text(of: .strings(labels.map(name)))
     }
 
     /// The reason why a label cannot select a target, or `nil` if it can or is not used as a target.
@@ -56,6 +69,10 @@ package struct NodeParameters: Hashable, Sendable {
             return nil
         }
         let matches = self.matches(of: parameter, for: label)
+        if matches.count < 2, let declared = self.declared[parameter], let inventory = self.inventory {
+            let names = Fact.string(self.value(of: parameter, for: label))
+            return declared.problem(with: names, in: inventory).map { "cannot be used: \($0)" }
+        }
         switch matches.count {
         case 0: return "is not the name or host of any node"
         case 1: return nil

@@ -80,7 +80,9 @@ struct GuardRails {
                 return self.subject == nil || run.subject == nil || run.subject == self.subject
             }
             return self.identity.allSatisfy { name, value in
-                run.parameters[name].map { $0.text == value || $0.text.split(separator: ",").contains(value[...]) }
+                run.parameters[name].map {
+                    $0.text == value || $0.text.split(separator: ",").contains { $0.drop { $0 == " " } == value }
+                }
                     ?? true
             }
         }
@@ -247,7 +249,7 @@ struct GuardRails {
         if cause.subject == nil, self.isStarting(runbook.name) {
             return .hold(because: "one of its runs is about to start", until: nil)
         }
-        return self.holdForCommandsInDoubt(runbook) ?? self.holdForLocks(runbook)
+        return self.holdForCommandsInDoubt(runbook) ?? self.holdForLocks(runbook, cause)
     }
 
     /// Defers the start while an earlier run has a command in doubt, which may still be running.
@@ -321,23 +323,27 @@ struct GuardRails {
     /// Defers the start while one of the runbook's locks is held.
     ///
     /// A run that started would fail on the lock, and the healing would be lost.
-    private func holdForLocks(_ runbook: WatchedRunbook) -> Verdict? {
+    private func holdForLocks(_ runbook: WatchedRunbook, _ cause: Cause) -> Verdict? {
         // Observe mode starts no run, so it needs no lock.
         guard runbook.plan.autonomy != .observe else {
             return nil
         }
-        for lock in runbook.plan.locks.map(\.name) {
+        for lock in runbook.lockNames(given: cause.given, in: self.inventory) {
+            // Another subject may compute another name.
+            let isOwn = cause.subject != nil && !runbook.plan.locks.contains { $0.template == nil && $0.name == lock }
             if let holder = self.runs.first(where: { $0.ended == nil && !$0.isAsked && $0.locks.contains(lock) }) {
                 return .hold(
                     because: "run \(holder.run) of '\(holder.runbook)' holds the lock '\(lock)'; see 'selfheal show "
                         + "\(holder.run)'",
-                    until: nil
+                    until: nil,
+                    onlySubject: isOwn
                 )
             }
             if let other = self.starting.lazy.filter({ $0.locks.contains(lock) }).map(\.runbook).min() {
                 return .hold(
                     because: "a run of '\(other)' is about to start and will take the lock '\(lock)'",
-                    until: nil
+                    until: nil,
+                    onlySubject: isOwn
                 )
             }
         }

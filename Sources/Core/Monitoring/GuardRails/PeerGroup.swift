@@ -16,7 +16,7 @@ enum PeerGroup: Hashable, Sendable {
 
     init(of plan: Plan, parameters: [String: Fact], in inventory: Inventory) {
         let isComputed = plan.selections.contains {
-            $0.computedNodes?.isEmpty == false || $0.datacenter != nil || $0.cluster != nil
+            $0.computedNodes?.isEmpty == false || $0.datacenter != nil || $0.cluster != nil || $0.labels != nil
         }
         self = isComputed ? .computed(inventory) : .fixed(Self.nodes(of: plan, parameters, inventory))
     }

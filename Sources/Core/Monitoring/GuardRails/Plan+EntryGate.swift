@@ -60,10 +60,10 @@ extension Plan {
         for (id, state) in self.states where self.holds(in: state, { $0.action.acting?.effect.takesDown ?? false }) {
             switch state.action {
             case .run(var action):
-                (action.batch.size, action.batch.ramp) = (.number(1), nil)
+                (action.batch.size, action.batch.ramp, action.batch.computedSize) = (.number(1), nil, nil)
                 plan.regions[id.region.index].states[id.index].action = .run(action)
             case .forEach(var action):
-                action.serial = .number(1)
+                (action.serial, action.computedSerial) = (.number(1), nil)
                 plan.regions[id.region.index].states[id.index].action = .forEach(action)
             case .parallel(let action):
                 for branch in action.branches {

@@ -162,7 +162,7 @@ extension MonitorMachine {
             attempt: Problem.attempt(runbook.name, parameters),
             condition: condition,
             parameters: parameters,
-            locks: runbook.plan.locks.map(\.name),
+            locks: runbook.lockNames(given: parameters, in: self.inventory),
             isAsked: why != nil
         )
         let asked = why.map { "; approval is needed first because \($0)" } ?? ""

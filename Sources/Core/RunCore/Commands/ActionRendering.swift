@@ -162,14 +162,27 @@ extension Action {
     /// Whether an exit status or HTTP status means success.
     package func isDone(with status: Int) -> Bool {
         switch self.command {
-        case .arguments, .script: status == 0
+        case .arguments, .script: self.expected?.contains { $0.contains(status) } ?? (status == 0)
         case .request(let request): request.expected.contains { $0.contains(status) }
         }
     }
 
     /// A status that means success.
     package var successStatus: Int {
-        if case .request(let request) = self.command { request.expected.first?.lowerBound ?? 200 } else { 0 }
+        guard case .request(let request) = self.command else {
+            return self.expected?.map(\.lowerBound).min() ?? 0
+        }
+        return request.expected.first?.lowerBound ?? 200
+    }
+
+    /// A status that means definite failure.
+    ///
+    /// For a request, 5xx is avoided because it would be in doubt. For a command, the compiler ensures that there is one.
+    package var failureStatus: Int {
+        guard case .request = self.command else {
+            return (1...255).first { !self.isDone(with: $0) } ?? 0
+        }
+        return [404, 409, 400].first { !self.isDone(with: $0) } ?? 400
     }
 
     /// Describes a status that means failure.

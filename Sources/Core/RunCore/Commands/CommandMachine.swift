@@ -24,8 +24,11 @@ struct CommandMachine: Hashable, Sendable {
     /// The lane that halted the step: one that is refused or in doubt, or else the last that failed.
     private var halting: Int?
     private var isStopping = false
+    /// The batching, if it was computed when the step started.
+    private let computedBatch: CopyOnWriteBox<Batch>?
 
-    init(targets: [NodeName?], outputLimit: Int) {
+    init(targets: [NodeName?], outputLimit: Int, computedBatch: Batch? = nil) {
+        self.computedBatch = computedBatch.map { CopyOnWriteBox($0) }
         self.lanes = targets.map { TargetCommandMachine(target: $0, outputLimit: outputLimit) }
     }
 
@@ -112,9 +115,13 @@ struct CommandMachine: Hashable, Sendable {
         self.lanes.compactMap(\.inFlight)
     }
 
+    private func batch(of step: StepMachine) -> Batch {
+        self.computedBatch?.value ?? step.planned.batch
+    }
+
     private mutating func beginBatch(_ step: StepMachine, _ context: inout RunContext) {
         let first = self.active.upperBound
-        let size = step.planned.batch.size(ofBatch: self.batchesBegun, of: self.lanes.count)
+        let size = self.batch(of: step).size(ofBatch: self.batchesBegun, of: self.lanes.count)
         self.batchesBegun += 1
         self.active = first..<min(first + size, self.lanes.count)
         for index in self.active where self.halting == nil {
@@ -135,8 +142,8 @@ struct CommandMachine: Hashable, Sendable {
             guard !self.isStopping, self.halting == nil, self.active.upperBound < self.lanes.count else {
                 return self.completion(step, context)
             }
-            guard step.planned.batch.pause == .zero else {
-                self.restUntil = context.now + step.planned.batch.pause
+            guard self.batch(of: step).pause == .zero else {
+                self.restUntil = context.now + self.batch(of: step).pause
                 return nil
             }
             self.beginBatch(step, &context)
@@ -165,8 +172,10 @@ struct CommandMachine: Hashable, Sendable {
         }
         // A refused or in-doubt target halts the step regardless of `max_failures`, because the next target would be no
         // safer.
-        let decisive = refused ?? doubtful
-        guard decisive != nil || count > step.planned.batch.maxFailures.resolved(of: self.lanes.count) else {
+        let batch = self.batch(of: step)
+        let keepsGoing = batch.keepsGoing == true
+        let decisive = keepsGoing ? doubtful ?? self.refusedByGuardRail : refused ?? doubtful
+        guard decisive != nil || !keepsGoing && count > batch.maxFailures.resolved(of: self.lanes.count) else {
             return
         }
         let wasHalted = self.halting != nil
@@ -183,14 +192,24 @@ struct CommandMachine: Hashable, Sendable {
         }
     }
 
+    private var refusedByGuardRail: Int? {
+        self.lanes.indices.first {
+            self.lanes[$0].isFailure && self.lanes[$0].report?.value.isRefusedByGuardRail == true
+        }
+    }
+
     /// The reason for the halt, which no longer changes because that lane has ended.
     private var haltReason: String? {
         self.halting.map { self.lanes[$0].explanation }
     }
 
     private func completion(_ step: StepMachine, _ context: RunContext) -> StepCompletion {
-        let outcome = self.outcome
-        var completion = StepCompletion(outcome, reason: outcome == .succeeded ? nil : self.explanation)
+        // With `keep_going`, failures count only now that every target has been tried.
+        let isTriedOut = step.planned.batch.keepsGoing == true && self.halting == nil && !self.isStopping
+        let failed = isTriedOut ? self.lanes.filter(\.isFailure) : []
+        let outcome = self.outcome(hasFailed: self.halting != nil || !failed.isEmpty)
+        let reason = outcome == .succeeded ? nil : failed.isEmpty ? self.explanation : self.explanation(of: failed)
+        var completion = StepCompletion(outcome, reason: reason)
         completion.results = self.lanes.indices.map { self.lanes[$0].result(step, context) }
         if step.planned.state.asks != nil {
             let endings = self.lanes.compactMap(\.report?.value)
@@ -230,7 +249,15 @@ struct CommandMachine: Hashable, Sendable {
         return (named + (more > 0 ? ["and \(more) more"] : [])).joined(separator: "; ")
     }
 
-    private var outcome: Outcome {
+    /// Names the targets that failed under `keep_going`, with the reasons of the first few.
+    private func explanation(of failed: [TargetCommandMachine]) -> String {
+        let reasons = failed.prefix(Self.maxNamedTargets).map(\.explanation).joined(separator: "; ")
+        let others = failed.dropFirst(Self.maxNamedTargets).compactMap(\.target)
+        return "\(failed.count) of \(self.lanes.count.counted("target")) failed: \(reasons)"
+            + (others.isEmpty ? "" : "; also \(others.abbreviatedList)")
+    }
+
+    private func outcome(hasFailed: Bool) -> Outcome {
         var (isInDoubt, isRefused, isFailed) = (false, false, false)
         for index in self.lanes.indices {
             switch self.lanes[index].outcome {
@@ -247,7 +274,7 @@ struct CommandMachine: Hashable, Sendable {
         if self.isStopping {
             return .cancelled
         }
-        guard self.halting != nil else {
+        guard hasFailed else {
             return .succeeded
         }
         return isRefused ? .refused : isFailed ? .failed : .timedOut
@@ -273,6 +300,9 @@ extension CommandMachine {
         }
         fingerprint.mix(UInt64(self.active.lowerBound) << 32 | UInt64(self.active.upperBound))
         fingerprint.mix(self.restUntil != nil)
+        if let batch = self.computedBatch?.value {
+            fingerprint.mix(batch.summary)
+        }
         fingerprint.mix(self.halting != nil)
         fingerprint.mix(self.isStopping)
     }

@@ -352,6 +352,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                     timeout: step.timeout ?? action.timeout,
                     setting: setting,
                     outputLimit: self.outputLimit,
+                    expected: action.expected,
                     requestedAt: context.now
                 )
             )
@@ -366,6 +367,7 @@ struct TargetCommandMachine: Hashable, Sendable {
     ) {
         self.report = CopyOnWriteBox(report)
         self.mayHaveRun = self.mayHaveRun || !report.wasNeverSent
+        context.guardRailRefusals += report.isRefusedByGuardRail ? 1 : 0
         self.released = report.isDeferred ? self.released : nil
         let act = held.value
         if act.effectClass.isMutating {

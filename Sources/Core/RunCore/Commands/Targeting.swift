@@ -157,9 +157,9 @@ extension PlanAction {
         switch self {
         case .probe(let action): action.targets.map { [$0.nodes] } ?? []
         case .wait(let action): action.targets.map { [$0.nodes] } ?? []
-        case .run(let action): action.targets.map { [$0.nodes] } ?? []
+        case .run(let action): (action.targets.map { [$0.nodes] } ?? []) + action.batch.expressions
         case .choose(let action): action.branches.map(\.when)
-        case .forEach(let action): [action.elements]
+        case .forEach(let action): [action.elements] + (action.computedSerial.map { [$0] } ?? [])
         case .call(let action): action.arguments.map(\.value)
         case .set(let values): values.map(\.value)
         case .pause(let length): [length]

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
@@ -60,6 +61,8 @@ package struct TriggerEvaluator: Hashable, Sendable {
     private var context: RunContext
     private var view: TriggerView
     private let staleAfter: Milliseconds
+    /// The reason that a computed `for` has no valid value, which makes a true condition unknown.
+    private let holdTimeProblem: String?
     /// The instances whose condition is true.
     private var spans: [Instance: Span] = [:]
     private var inheritances: [Instance: Inheritance] = [:]
@@ -79,7 +82,6 @@ package struct TriggerEvaluator: Hashable, Sendable {
         inventory: Inventory,
         staleAfter: Milliseconds
     ) {
-        self.trigger = trigger
         self.staleAfter = staleAfter
         self.context = RunContext(
             binding: RunBinding(
@@ -91,6 +93,17 @@ package struct TriggerEvaluator: Hashable, Sendable {
             )
         )
         self.context.resolveSelections()
+        var (trigger, problem) = (trigger, String?.none)
+        if let expression = trigger.computedHoldsFor {
+            let value = self.context.evaluate(expression)
+            if case .duration(let length) = value, length.nanoseconds >= 0 {
+                trigger.holdsFor = Milliseconds(nanoseconds: length.nanoseconds)
+            } else {
+                problem = "'for' ('\(expression.text)') is \(value.text), but must be a duration of 0s or more"
+            }
+        }
+        self.trigger = trigger
+        self.holdTimeProblem = problem
         self.view = TriggerView(of: trigger, in: self.context)
     }
 
@@ -171,7 +184,7 @@ package struct TriggerEvaluator: Hashable, Sendable {
 
     private mutating func apply(_ result: TriggerView.Result) -> Change {
         let instance = result.instance
-        switch result.verdict {
+        switch result.verdict == .holds ? self.holdTimeProblem.map(Verdict.unknown) ?? .holds : result.verdict {
         case .fails:
             self.spans[instance] = nil
             self.inheritances[instance] = nil

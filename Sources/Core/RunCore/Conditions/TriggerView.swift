@@ -300,9 +300,14 @@ struct TriggerView: Hashable, Sendable {
                 } else {
                     value.text
                 }
-            let kind = context.plan.parameters.first { $0.name == name }?.kind ?? .string
-            guard let fact = ParameterText.fact(text, of: kind) else {
+            let parameter = context.plan.parameters.first { $0.name == name }
+            let kind = parameter?.kind ?? .string
+            let isListOrNode = kind == .list || kind.holdsNodes
+            guard let fact = isListOrNode ? kind.fact(of: value) : ParameterText.fact(text, of: kind) else {
                 return unknown("'\(text)' is not valid for the parameter '\(name)'; expected \(kind.example)")
+            }
+            if let problem = parameter?.problem(with: fact, in: context.inventory) {
+                return unknown(problem)
             }
             parameters[name] = fact
         }

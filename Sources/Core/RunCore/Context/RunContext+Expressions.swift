@@ -35,7 +35,7 @@ extension RunContext {
         case "settings":
             return .record(CELRecord("settings", fields: self.settings.map { .init($0.name, $0.value.value) }))
         case "run":
-            let added = self.binding.followsFirstRules ? [] : ["trigger_resolved"]
+            let added = self.binding.followsFirstRules ? [] : ["trigger_resolved", "now", "requested_by"]
             let fields = (["id", "elapsed", "step", "reason"] + added).compactMap { name in
                 self.value(ofRun: name).map { CELRecord.Field(name, $0) }
             }
@@ -63,6 +63,9 @@ extension RunContext {
         guard selection.missing.isEmpty else {
             return .unknown(.notInInventory(selection.missing, selection: name))
         }
+        if let label = selection.unknownLabel {
+            return .unknown(CELUnknown("the value of the label '\(label)' that '\(name)' selects is unknown"))
+        }
         return .list(selection.places.map { self.value(ofNodeAt: $0) })
     }
 
@@ -88,6 +91,8 @@ extension RunContext {
         case "step": .string(self.failedStep)
         case "trigger_resolved": .bool(self.isTriggerResolved)
         case "id": .string(self.binding.run.text)
+        case "now": self.now.value
+        case "requested_by": .string(self.binding.requestedBy.text)
         case "elapsed": Fact.span(self.now.elapsed(since: self.startedAt)).value
         default: nil
         }

@@ -55,7 +55,8 @@ extension RunContext {
 
     private var sealedDefaults: [String: CELValue] {
         var values: [String: CELValue] = [:]
-        for parameter in self.plan.parameters where parameter.defaultValue == self.binding.parameters[parameter.name] {
+        for parameter in self.plan.parameters
+        where !parameter.kind.holdsNodes && parameter.defaultValue == self.binding.parameters[parameter.name] {
             values[parameter.name] = parameter.defaultValue?.value.sealed
         }
         return values
@@ -124,7 +125,11 @@ extension CELValue {
 
     /// A value from the configuration with its references sealed.
     var sealed: CELValue {
-        if case .string(let text) = self { .string(ReferenceText.sealed(text)) } else { self }
+        switch self {
+        case .string(let text): .string(ReferenceText.sealed(text))
+        case .list(let elements): .list(elements.map(\.sealed))
+        default: self
+        }
     }
 
     /// Whether a text in the value has a reference; records are left out, because they seal their own fields.

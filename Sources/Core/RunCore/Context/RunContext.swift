@@ -34,6 +34,8 @@ struct RunContext: Hashable, Sendable {
     /// The steps whose cleanup did not succeed.
     var undoneCleanup: [StepKey] = []
     var stopped = StoppedNodes()
+    /// The number of commands that a guard rail has refused, by which a loop notices one in any nested step.
+    var guardRailRefusals = 0
     /// `nil` unless the run is paused.
     var pause: CopyOnWriteBox<PauseMachine>?
     /// Set only while the steps handle the end of a pause.
@@ -352,7 +354,7 @@ struct RunContext: Hashable, Sendable {
 
     /// Whether all nodes that the selection names are in the inventory.
     func isWhole(selection name: String) -> Bool {
-        self.selection(name)?.missing.isEmpty ?? true
+        self.selection(name).map { $0.missing.isEmpty && $0.unknownLabel == nil } ?? true
     }
 
     /// Returns the nodes that a selection names, directly or through a parameter, and that the inventory lacks.
@@ -383,6 +385,12 @@ struct RunContext: Hashable, Sendable {
 
     func resolve(_ selections: [Selection]) -> [ResolvedSelection] {
         selections.map { selection in
+            if let parameter = selection.parameter {
+                let nodes = self.parameter(parameter).map(NodeValue.names) ?? []
+                let places = nodes.compactMap { self.pinned.place(of: $0) }
+                return ResolvedSelection(name: selection.name, places: places, nodes: nodes, missing: [])
+            }
+            let labels = (selection.labels ?? []).map { (name: $0.name, value: self.exactText(of: $0.value)) }
             let datacenter = selection.datacenter.map { self.text(of: $0) }
             let named = selection.nodes.map { $0 + (selection.computedNodes ?? []).map { NodeName(self.text(of: $0)) } }
             let scope = self.scope(of: selection)
@@ -391,12 +399,14 @@ struct RunContext: Hashable, Sendable {
                 (selection.role.map { nodes[place].roles.contains($0) } ?? true)
                     && (datacenter.map { nodes[place].datacenter == $0 } ?? true)
                     && (named?.contains(nodes[place].name) ?? true) && scope.contains(nodes[place])
+                    && labels.allSatisfy { $0.value != nil && nodes[place].labels[$0.name] == $0.value }
             }
             return ResolvedSelection(
                 name: selection.name,
                 places: places,
                 nodes: places.map { nodes[$0].name },
-                missing: (named ?? []).filter { self.inventory.position(of: $0) == nil }
+                missing: (named ?? []).filter { self.inventory.position(of: $0) == nil },
+                unknownLabel: labels.first { $0.value == nil }?.name
             )
         }
     }
@@ -411,6 +421,8 @@ struct ResolvedSelection: Hashable, Sendable {
     let nodes: [NodeName]
     /// The nodes that it names, directly or through a parameter, and that the inventory lacks.
     let missing: [NodeName]
+    /// A label whose wanted value is unknown, which makes the selection unknown.
+    var unknownLabel: String?
 }
 
 // MARK: - Verifier support

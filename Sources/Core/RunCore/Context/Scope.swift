@@ -78,25 +78,33 @@ extension RunContext {
     /// The parameters of the current runbook.
     var parameters: [String: CELValue] {
         if let frame = self.frame {
-            return frame.value.parameters
+            return frame.value.parameters.mapValues { self.withCurrentFacts($0) }
         }
         var values = self.binding.parameters.mapValues(\.value)
         for parameter in self.plan.parameters where parameter.kind == .secret {
             values[parameter.name] = .secret(parameter.name)
+        }
+        for parameter in self.plan.parameters where parameter.kind.holdsNodes {
+            values[parameter.name] = self.parameter(parameter.name)
         }
         return values
     }
 
     func parameter(_ name: String) -> CELValue? {
         if let frame = self.frame {
-            return frame.value.parameters[name]
+            return frame.value.parameters[name].map { self.withCurrentFacts($0) }
         }
         for parameter in self.plan.parameters where parameter.name == name {
             if case .secret = parameter.kind {
                 return .secret(name)
             }
+            return self.binding.parameters[name].map { self.value($0, of: parameter) }
         }
         return self.binding.parameters[name]?.value
+    }
+
+    private func withCurrentFacts(_ value: CELValue) -> CELValue {
+        NodeValue.containsNodes(value) ? NodeValue.refreshed(value, in: self) : value
     }
 
     /// Returns a step's record, if it is visible from the current list.

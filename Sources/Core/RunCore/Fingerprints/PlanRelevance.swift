@@ -66,7 +66,9 @@ package struct PlanRelevance: Sendable {
                 NodeSnapshot.names.firstIndex(of: name).map { (place, $0) }
             }
             self.readsTargetFacts = reads.readsTargetFacts
-            self.readsNodes = reads.readsTargetFacts || !reads.roots.isSubset(of: NodeSources.withoutNodes)
+            self.readsNodes =
+                reads.readsTargetFacts || !reads.roots.isSubset(of: NodeSources.withoutNodes)
+                || !sources.nodeParameters(in: reads).isEmpty
             self.states = reads.states
             self.places = plan.regions.map { region in
                 region.states.indices.map { reads.states.contains(StateID(region: region.id, index: $0)) }

@@ -43,6 +43,8 @@ struct StateReads: Equatable {
     private(set) var steps: [String: StepParts] = [:]
     private(set) var roots: Set<String> = []
     private(set) var fields: Set<String> = []
+    /// The parameters, by the names of their implicit selections; `parameters` alone stands for all.
+    private(set) var parameters: Set<String> = []
     private(set) var states: Set<StateID> = []
     private(set) var readsTargetFacts = false
     private(set) var readsReason = false
@@ -75,6 +77,7 @@ struct StateReads: Equatable {
         self.steps.merge(other.steps) { $0.union($1) }
         self.roots.formUnion(other.roots)
         self.fields.formUnion(other.fields)
+        self.parameters.formUnion(other.parameters)
         self.states.formUnion(other.states)
         self.readsTargetFacts = self.readsTargetFacts || other.readsTargetFacts
         self.readsReason = self.readsReason || other.readsReason
@@ -83,21 +86,25 @@ struct StateReads: Equatable {
 
     private mutating func add(_ templates: [Template]) {
         for interpolation in templates.flatMap(\.cel.interpolations) {
-            self.add(interpolation.expression)
+            self.add(interpolation.expression, decides: false)
         }
     }
 
-    mutating func add(_ expression: CELExpression) {
+    /// Adds the reads of an expression; the time of day in the text of a command decides nothing.
+    mutating func add(_ expression: CELExpression, decides: Bool = true) {
         for reference in expression.referencedPaths {
             self.roots.insert(reference.root)
             if reference.root == "steps" {
                 let parts = StepParts(reference.path.count > 2 ? reference.path[2] : nil)
                 self.steps[reference.path.count > 1 ? reference.path[1] : "", default: []].formUnion(parts)
             }
+            if reference.root == "parameters" {
+                self.parameters.insert(reference.path.prefix(2).joined(separator: "."))
+            }
             if reference.root == "run" {
                 let name = reference.path.count > 1 ? reference.path[1] : nil
                 self.readsReason = self.readsReason || ["reason", "step", nil].contains(name)
-                self.readsElapsed = self.readsElapsed || ["elapsed", nil].contains(name)
+                self.readsElapsed = self.readsElapsed || ["elapsed", nil].contains(name) || decides && name == "now"
             }
         }
         let words = expression.text.split { !($0.isLetter || $0.isNumber || $0 == "_" || $0 == ".") }
@@ -131,6 +138,8 @@ struct NodeSources {
     ]
 
     private let selections: Set<String>
+    /// The implicit selections of the node parameters, including those of called runbooks.
+    private let parameters: Set<String>
     /// The reads from which each variable's value and each step's targets are computed.
     private var variables: [String: StateReads] = [:]
     private var steps: [String: StateReads] = [:]
@@ -140,6 +149,7 @@ struct NodeSources {
 
     init(_ plan: Plan) {
         self.selections = Set(plan.selections.map(\.name))
+        self.parameters = Set(plan.allSelections.filter { $0.parameter != nil }.map(\.name))
         self.isOpen =
             plan.undoesAnywhere || plan.hasCleanup
             || plan.states.contains { if case .call = $0.state.action { true } else { false } }
@@ -161,6 +171,11 @@ struct NodeSources {
         }
     }
 
+    /// Returns the implicit selections of the node parameters that are read.
+    func nodeParameters(in reads: StateReads) -> Set<String> {
+        reads.parameters.contains("parameters") ? self.parameters : self.parameters.intersection(reads.parameters)
+    }
+
     /// Returns the selections behind all the reads, or `nil` if they cannot be determined.
     func selections(behind reads: StateReads) -> Set<String>? {
         guard !self.isOpen, reads.steps[""] == nil else {
@@ -173,6 +188,7 @@ struct NodeSources {
             guard next.steps[""] == nil else {
                 return nil
             }
+            found.formUnion(self.nodeParameters(in: next))
             for root in next.roots where seen.insert(root).inserted {
                 if let made = self.variables[root] {
                     waiting.append(made)

@@ -62,7 +62,7 @@ struct ListBound {
     private func bound(_ node: CELNode) -> Extent? {
         switch node.kind {
         case .global(let name): self.names[name]
-        case .select(let selection): self.results(selection)
+        case .select(let selection): self.parameter(selection) ?? self.results(selection)
         case .list(let elements):
             Extent(most: elements.count, nodes: self.union(elements.map(self.nodes)), inner: self.longest(of: elements))
         case .binary(.add, let left, let right): self.join(left, right) { $0 + $1 }
@@ -131,6 +131,7 @@ struct ListBound {
         switch node.kind {
         case .global(let name): self.names[name]?.nodes
         case .index(let list, _): self.bound(list)?.nodes
+        case .select(let selection) where self.parameter(selection) != nil: self.parameter(selection)?.nodes
         case .select(let selection) where ["target", "name"].contains(selection.field): self.nodes(selection.operand)
         case .optionalElement(let element): self.nodes(element)
         case .call(let call) where ["first", "last", "best"].contains(call.name):
@@ -139,6 +140,14 @@ struct ListBound {
             self.union(([call.receiver].compactMap { $0 } + call.arguments).map(self.nodes))
         default: nil
         }
+    }
+
+    /// Returns the extent of a node parameter.
+    private func parameter(_ selection: CELSelection) -> Extent? {
+        guard case .global("parameters") = selection.operand.kind else {
+            return nil
+        }
+        return self.names[Selection.name(ofParameter: selection.field)]
     }
 
     /// Returns the extent of `steps.NAME.results`.

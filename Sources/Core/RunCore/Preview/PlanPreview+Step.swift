@@ -24,6 +24,12 @@ extension PlanPreview {
         /// The command of its `ssh` probe, or of the `ssh` probe of its `verify`.
         package var probeCommand: [String]?
         package var needs: [UnmetNeed]
+        /// The batching of a command, with the values that are known before the run.
+        package var batch: Batch?
+        /// The width of a loop, if it is known before the run.
+        package var serial: TargetCount?
+        /// The reason that a computed `batch` or `serial` is certain to refuse the step.
+        package var refusal: String?
         /// The duration if everything succeeds.
         package var best: Milliseconds
         /// The worst-case duration, or ``PlanPreview/endless`` if it is unbounded.

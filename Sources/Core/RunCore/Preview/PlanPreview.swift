@@ -45,6 +45,15 @@ package struct PlanPreview: Sendable {
         self.context.unknownNodes(selectedBy: selection.name)
     }
 
+    /// The labels that a selection asks for, as `key=value`, if their values are known and no node matches.
+    package func unmatchedLabels(of selection: Selection) -> [String]? {
+        let texts = (selection.labels ?? []).compactMap { label in
+            self.context.exactText(of: label.value).map { "\(label.name)=\($0)" }
+        }
+        return texts.count == selection.labels?.count && self.context.nodes(selectedBy: selection.name).isEmpty
+            ? texts : nil
+    }
+
     /// The value of a selection's `cluster` key and its meaning, or `nil` if it has none or the value is not known yet.
     package func cluster(of selection: Selection) -> (name: String, scope: ClusterScope)? {
         selection.cluster.flatMap { self.context.exactText(of: $0) }.map { ($0, self.context.scope(of: selection)) }
@@ -84,12 +93,14 @@ package struct PlanPreview: Sendable {
         for selection in selections {
             let templates =
                 (selection.computedNodes ?? []) + [selection.datacenter, selection.cluster].compactMap { $0 }
+                + (selection.labels ?? []).map(\.value)
             if self.context.frame == nil || templates.allSatisfy({ self.context.exactText(of: $0) != nil }) {
                 let nodes = self.context.nodes(selectedBy: selection.name)
                 self.selections.insert(selection.name)
                 self.bounds.names[selection.name] = ListBound.Extent(most: nodes.count, nodes: Set(nodes))
             } else {
-                let named = selection.nodes.map { $0.count + (selection.computedNodes?.count ?? 0) }
+                let listed = selection.nodes.map { $0.count + (selection.computedNodes?.count ?? 0) }
+                let named = selection.parameter == nil ? listed : nil
                 self.bounds.names[selection.name] = ListBound.Extent(most: named ?? self.bounds.inventory, nodes: nil)
             }
         }
@@ -172,10 +183,11 @@ package struct PlanPreview: Sendable {
                     worst: .zero
                 )
             )
+            self.addWidth(to: index)
             let known = self.unbounded.count
             let tidyingOfOthers = exchange(&self.cleanupTime, with: .zero)
             let undoingOfOthers = exchange(&self.worstOfUndoing, with: .zero)
-            var (best, worst) = self.times(of: state, targets)
+            var (best, worst) = self.times(of: state, targets, batch: self.steps[index].batch)
             if let inside = self.times(inside: state, elements, depth) {
                 (best, worst) = inside
             }
@@ -215,6 +227,21 @@ package struct PlanPreview: Sendable {
         let best = DurationBounds.shortest(states, times.map(\.best), exits: exits, end: .zero)
         self.cleanupTime = self.cleanupTime + cleanups
         return (best == Self.endless ? .zero : best, worst + cleanups, dominating)
+    }
+
+    /// Computes a step's `batch` or `serial`, as far as it is the same in every run.
+    private mutating func addWidth(to index: Int) {
+        var step = self.steps[index]
+        do throws(ComputedKeyProblem) {
+            if case .run(let action) = step.state.action {
+                step.batch = try action.batch.resolved(by: self.knownValue)
+            } else if case .forEach(let loop) = step.state.action, step.elements != 0 {
+                step.serial = try loop.serial(by: self.knownValue)
+            }
+        } catch {
+            step.refusal = error.reason
+        }
+        self.steps[index] = step
     }
 
     /// Adds the cleanup of a step with these targets, and returns its worst-case duration.
@@ -280,9 +307,12 @@ package struct PlanPreview: Sendable {
         _ depth: Int
     ) -> (best: Milliseconds, worst: Milliseconds) {
         let pause = state.pause.map { self.length($0, of: state) } ?? loop.pause
+        // A width that is known only at run time can be anything from one to all.
+        let serial = try? loop.serial(by: self.knownValue)
+        let (narrowest, widest) = (serial ?? .number(1), serial ?? .percent(100))
         let body = self.add(loop.body, depth: depth + 1)
         if self.serializesActions(state) {
-            self.cleanupTime = self.cleanupTime * max(loop.serial.resolved(of: elements?.most ?? Int(Int32.max)), 1)
+            self.cleanupTime = self.cleanupTime * max(widest.resolved(of: elements?.most ?? Int(Int32.max)), 1)
         }
         let undoing = self.worstOfUndoing
         let round = body.worst + pause
@@ -298,10 +328,10 @@ package struct PlanPreview: Sendable {
         let isCertain = elements?.isExact ?? false
         // If the width is a percentage, fewer elements can take more rounds.
         let rounds = Self.most(upTo: most, isCertain: isCertain) { count in
-            let width = max(loop.serial.resolved(of: count), 1)
+            let width = max(narrowest.resolved(of: count), 1)
             return (count + width - 1) / width
         }
-        let best = isCertain ? body.best * rounds + pause * max(rounds - 1, 0) : .zero
+        let best = isCertain && serial != nil ? body.best * rounds + pause * max(rounds - 1, 0) : .zero
         // Each ending iteration restarts the pause for all slots, so they drift apart.
         let staggered = body.worst * (rounds + 1) + pause * most
         let together = pause > .zero ? min(staggered, round * most) : round * rounds
@@ -384,6 +414,11 @@ package struct PlanPreview: Sendable {
         let isCertain =
             expression.reads.isEmpty && expression.cel.referencedPaths.allSatisfy { known.contains($0.root) }
         return isCertain ? self.context.evaluate(expression) : .unknown(CELUnknown("known only at run time"))
+    }
+
+    private func knownValue(of expression: Expression) -> CELValue? {
+        let value = self.certainValue(of: expression)
+        return value.uncertainty == nil ? value : nil
     }
 
     private static let fixedNames: Set<String> = ["parameters", "settings", "cluster", "clusters"]
@@ -476,7 +511,8 @@ package struct PlanPreview: Sendable {
 
     private mutating func times(
         of state: PlanState,
-        _ targets: TargetPreview?
+        _ targets: TargetPreview?,
+        batch: Batch?
     ) -> (best: Milliseconds, worst: Milliseconds) {
         let timeout = state.timeout.map { self.length($0, of: state) }
         switch state.action {
@@ -489,14 +525,18 @@ package struct PlanPreview: Sendable {
             let span = self.length(length, of: state)
             return (span == Self.endless ? .zero : span, span)
         case .run(let action):
+            // A size that is known only at run time is stored as 1, which takes longest.
+            let batch = batch ?? action.batch
             let count = max(targets?.most ?? 1, 1)
             let isCertain = if case .computed = targets { false } else { true }
-            let batches = Self.most(upTo: count, isCertain: isCertain) { action.batch.count(of: $0) }
-            let pauses = action.batch.pause * (batches - 1)
+            let batches = Self.most(upTo: count, isCertain: isCertain) { batch.count(of: $0) }
+            let pause = batch.computedPause.flatMap { batches > 1 ? self.length($0, of: state) : nil } ?? batch.pause
+            let pauses = pause * (batches - 1)
             let one = state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero
             // Mutating commands with `require` run one at a time, regardless of the batch size.
             let isSingle = state.require != nil && action.fullEffect.isMutating
-            return (pauses, one * (isSingle ? count : batches) + pauses)
+            let least = batch.computedSize == nil && batch.computedPause == nil ? pauses : .zero
+            return (least, one * (isSingle ? count : batches) + pauses)
         case .request: return (.zero, state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero)
         case .notify: return (.zero, Notice.maxDeliveryTime)
         case .choose, .set, .finish, .forEach, .parallel, .call: return (.zero, .zero)

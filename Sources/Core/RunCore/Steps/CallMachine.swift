@@ -162,6 +162,7 @@ extension Frame {
                 return false
             }
             return value.uncertainty == nil && value != parameter.defaultValue?.value
+                && parameter.kind.fact(of: value).map { $0 != parameter.defaultValue } ?? true
         }?.refusalToOverride(in: action.runbook)
     }
 
@@ -174,7 +175,11 @@ extension Frame {
                 self.secrets[parameter.name] = context.secret(argument.cel)
                 self.parameters[parameter.name] = .secret(parameter.name)
             } else {
-                self.parameters[parameter.name] = argument.map(value) ?? parameter.defaultValue?.value
+                let given = argument.map(value) ?? parameter.defaultValue?.value
+                self.parameters[parameter.name] = given.map { context.argument($0, for: parameter) }
+                guard !parameter.kind.holdsNodes else {
+                    continue
+                }
                 if argument == nil || parameter.isFixed == true {
                     self.sealedParameters[parameter.name] = parameter.defaultValue?.value.sealed
                 } else if let argument, let plain = self.parameters[parameter.name] {
@@ -214,6 +219,7 @@ extension PlanParameter.Kind {
         switch (self, value) {
         case (.string, .string), (.int, .int), (.bool, .bool), (.duration, .duration): true
         case (.choice(let values), .string(let text)): values.contains(text)
+        case (.list, _), (.node, _), (.nodes, _): self.fact(of: value) != nil
         case (.string, _), (.int, _), (.bool, _), (.duration, _), (.choice, _), (.secret, _): false
         }
     }

@@ -10,20 +10,26 @@ import RunVocabulary
 /// After `stop_after_failures` failed iterations, no new one starts and the running ones are stopped. A `finish` in the
 /// body also stops them, and ends the run once they have ended. The first `finish` wins, but an in-doubt outcome
 /// overrides it.
+///
+/// With `keep_going`, only an iteration that is in doubt or that a guard rail has failed halts the loop.
 struct LoopMachine: Hashable, Sendable {
     private struct Iteration: Hashable, Sendable {
         let index: Int
         var sequence: SequenceMachine
+        var hasMetGuardRail = false
     }
 
     private let elements: [CELValue]
     /// The elements with the configuration's references sealed, or `nil` if they have no references.
     private let sealedElements: [CELValue]?
+    private let serial: TargetCount
     private var next = 0
     private var running: [Iteration] = []
     private var outcomes: [Int: Outcome] = [:]
     private var failures = 0
     private var lastFailure: String?
+    /// Whether an iteration has failed in a way that `keep_going` does not tolerate.
+    private var hasGraveFailure = false
     private var restUntil: Instant?
     private var isStopping = false
     /// Whether the running iterations were asked to stop.
@@ -32,7 +38,8 @@ struct LoopMachine: Hashable, Sendable {
         didSet { self.isStopping = self.isStopping || self.finish != nil }
     }
 
-    init(elements: [CELValue], sealed: CELValue?) {
+    init(elements: [CELValue], serial: TargetCount, sealed: CELValue?) {
+        self.serial = serial
         self.elements = elements
         self.sealedElements = if case .list(let list)? = sealed, list.count == elements.count { list } else { nil }
     }
@@ -83,7 +90,7 @@ struct LoopMachine: Hashable, Sendable {
         self.eachRunning(step, &context) { sequence, context in
             sequence.cancel(&context)
         }
-        return self.running.isEmpty ? self.completion(context) : nil
+        return self.running.isEmpty ? self.completion(step) : nil
     }
 
     var wakeAt: Instant? {
@@ -108,9 +115,14 @@ struct LoopMachine: Hashable, Sendable {
     ) {
         var position = 0
         while position < self.running.count {
-            if let ending = body(&self.running[position].sequence, &context) {
-                let index = self.running.remove(at: position).index
-                self.end(index, ending, step, &context)
+            let refusals = context.guardRailRefusals
+            let ending = body(&self.running[position].sequence, &context)
+            if context.guardRailRefusals != refusals {
+                self.running[position].hasMetGuardRail = true
+            }
+            if let ending {
+                let iteration = self.running.remove(at: position)
+                self.end(iteration.index, ending, hasMetGuardRail: iteration.hasMetGuardRail, step, &context)
             } else {
                 position += 1
             }
@@ -120,6 +132,7 @@ struct LoopMachine: Hashable, Sendable {
     private mutating func end(
         _ index: Int,
         _ ending: SequenceMachine.Ending,
+        hasMetGuardRail: Bool = false,
         _ step: StepMachine,
         _ context: inout RunContext
     ) {
@@ -137,10 +150,11 @@ struct LoopMachine: Hashable, Sendable {
         case .failed(let key, let outcome, let reason):
             self.outcomes[index] = outcome
             self.failures += 1
+            self.hasGraveFailure = self.hasGraveFailure || hasMetGuardRail || outcome == .inDoubt
             if !self.hasRequestedStop || outcome == .inDoubt {
                 self.lastFailure = "\(key): \(reason)"
             }
-            if !self.isStopping, self.failures >= action.stopAfterFailures, self.next < self.elements.count {
+            if !self.isStopping, self.hasFailedTooOften(action), self.next < self.elements.count {
                 context.note(.halted(step.key, reason: self.lastFailure ?? ""))
             }
         }
@@ -154,7 +168,7 @@ struct LoopMachine: Hashable, Sendable {
         guard case .forEach(let action) = step.planned.state.action else {
             return nil
         }
-        let width = max(1, action.serial.resolved(of: self.elements.count))
+        let width = max(1, self.serial.resolved(of: self.elements.count))
         while self.running.count < width, self.mayBegin(action) {
             let index = self.next
             self.next += 1
@@ -178,12 +192,12 @@ struct LoopMachine: Hashable, Sendable {
         }
         self.stopOthers(action, step, &context)
         let isOver = self.running.isEmpty && self.restUntil == nil || self.running.isEmpty && self.isHalted(action)
-        return isOver ? self.completion(context) : nil
+        return isOver ? self.completion(step) : nil
     }
 
     /// Stops the running iterations once one of them has ended the loop.
     private mutating func stopOthers(_ action: ForEachAction, _ step: StepMachine, _ context: inout RunContext) {
-        guard !self.hasRequestedStop, self.finish != nil || self.failures >= action.stopAfterFailures else {
+        guard !self.hasRequestedStop, self.finish != nil || self.hasFailedTooOften(action) else {
             return
         }
         self.hasRequestedStop = true
@@ -192,16 +206,37 @@ struct LoopMachine: Hashable, Sendable {
         }
     }
 
+    private func hasFailedTooOften(_ action: ForEachAction) -> Bool {
+        action.keepsGoing == true ? self.hasGraveFailure : self.failures >= action.stopAfterFailures
+    }
+
     private func isHalted(_ action: ForEachAction) -> Bool {
-        self.isStopping || self.failures >= action.stopAfterFailures || self.next >= self.elements.count
+        self.isStopping || self.hasFailedTooOften(action) || self.next >= self.elements.count
     }
 
     private func mayBegin(_ action: ForEachAction) -> Bool {
         !self.isHalted(action) && self.restUntil == nil
     }
 
-    private func completion(_ context: RunContext) -> StepCompletion {
-        var completion = StepCompletion(self.failures > 0 ? .failed : .succeeded, reason: self.lastFailure)
+    /// The maximum number of failed elements that a reason names.
+    private static let maxNamedElements = 10
+
+    /// The reason for a failure, which with `keep_going` names the failed elements.
+    private func reason(_ step: StepMachine) -> String? {
+        guard case .forEach(let action) = step.planned.state.action, action.keepsGoing == true,
+            let last = self.lastFailure
+        else {
+            return self.lastFailure
+        }
+        let failed = self.outcomes.filter { $0.value != .succeeded && $0.value != .cancelled }.keys.sorted()
+        let names = failed.prefix(Self.maxNamedElements).map { self.elements[$0].text.prefix(60) }
+        let more = failed.count > names.count ? " and \(failed.count - names.count) more" : ""
+        return "\(failed.count) of \(self.elements.count.counted("element")) failed "
+            + "(\(names.joined(separator: ", "))\(more)); the last at \(last)"
+    }
+
+    private func completion(_ step: StepMachine) -> StepCompletion {
+        var completion = StepCompletion(self.failures > 0 ? .failed : .succeeded, reason: self.reason(step))
         if self.isStopping, self.finish == nil {
             completion = StepCompletion(.cancelled, reason: self.lastFailure ?? "stopped")
         }
@@ -234,7 +269,7 @@ struct LoopMachine: Hashable, Sendable {
 extension LoopMachine {
     /// Adds the state to a fingerprint.
     ///
-    /// Only the failure count of ended iterations matters, unless their list is read.
+    /// Only the failure count of ended iterations matters, unless their list is read. The verifier has no guard rails.
     func mix(
         into fingerprint: inout StateFingerprint,
         _ view: PlanRelevance,
@@ -253,6 +288,7 @@ extension LoopMachine {
         }
         fingerprint.mix(self.outcomes.values.contains(.inDoubt))
         fingerprint.mix(self.hasRequestedStop)
+        fingerprint.mix(UInt64(self.serial.resolved(of: self.elements.count)))
         fingerprint.mix(self.restUntil != nil)
         fingerprint.mix(self.isStopping)
         fingerprint.mix(self.finish?.outcome.rawValue ?? "")

@@ -141,8 +141,16 @@ extension StepMachine {
         guard case .list(let elements) = context.evaluate(action.elements) else {
             return StepCompletion(.refused, reason: context.undetermined("the elements '\(action.elements.text)'"))
         }
+        let serial: TargetCount?
+        do throws(ComputedKeyProblem) {
+            // An empty loop is skipped, even if its `serial` is computed from the number of elements.
+            serial = elements.isEmpty ? nil : try action.serial { context.evaluate($0) }
+        } catch {
+            return StepCompletion(.refused, reason: error.reason)
+        }
         var loop = LoopMachine(
             elements: elements,
+            serial: serial ?? action.serial,
             sealed: context.sealedValue(of: action.elements.cel, plain: .list(elements))
         )
         let completion = loop.begin(self, &context)

@@ -85,6 +85,12 @@ extension StepMachine {
             if let reason = context.refusal(of: nodes, at: self.state) {
                 return StepCompletion(.refused, reason: reason)
             }
+            var batch: Batch?
+            do throws(ComputedKeyProblem) {
+                batch = action.batch.isComputed ? try action.batch.resolved { context.evaluate($0) } : nil
+            } catch {
+                return StepCompletion(.refused, reason: error.reason)
+            }
             if self.planned.isMutating, context.work != nil, !self.planned.isReversal(in: context.plan),
                 !self.key.isFailureHandling
             {
@@ -92,7 +98,8 @@ extension StepMachine {
             }
             var command = CommandMachine(
                 targets: action.targets == nil ? [nil] : nodes,
-                outputLimit: context.outputShare(of: nodes.count, in: self.planned.state)
+                outputLimit: context.outputShare(of: nodes.count, in: self.planned.state),
+                computedBatch: batch
             )
             let completion = command.begin(self, &context)
             self.phase = .commanding(command)

@@ -82,7 +82,7 @@ package enum ResultTypes {
         "run",
         [
             ("id", .string), ("elapsed", .duration), ("step", .string), ("reason", .string),
-            ("trigger_resolved", .bool),
+            ("trigger_resolved", .bool), ("now", .timestamp), ("requested_by", .string),
         ]
     )
 

@@ -11,6 +11,27 @@ package enum TargetCount: Hashable, Sendable, Codable {
     case number(Int)
     case percent(Int)
 
+    /// The largest number that a runbook may give.
+    package static let limit = 100_000
+
+    /// Parses `3` or `25%`, and fails for a value below `least`.
+    package init?(text: String, least: Int) {
+        if let number = Int(text), (least...Self.limit).contains(number) {
+            self = .number(number)
+        } else if text.hasSuffix("%"), let percent = Int(text.dropLast()), (least...100).contains(percent) {
+            self = .percent(percent)
+        } else {
+            return nil
+        }
+    }
+
+    package var text: String {
+        switch self {
+        case .number(let number): "\(number)"
+        case .percent(let percent): "\(percent)%"
+        }
+    }
+
     /// The number for `total` targets; a share is rounded down.
     package func resolved(of total: Int) -> Int {
         switch self {
@@ -36,6 +57,12 @@ package struct Batch: Hashable, Sendable, Codable {
     package var pause: Milliseconds
     /// The number of failed targets that the whole step tolerates before it halts.
     package var maxFailures: TargetCount
+    /// `true` if failed targets do not halt the step but fail it at its end, and otherwise `nil`.
+    package var keepsGoing: Bool?
+    /// Expressions that replace `size`, `pause` and `maxFailures` when the step starts.
+    package var computedSize: Expression?
+    package var computedPause: Expression?
+    package var computedMaxFailures: Expression?
 
     package init(
         size: TargetCount,
@@ -47,6 +74,14 @@ package struct Batch: Hashable, Sendable, Codable {
         self.ramp = ramp
         self.pause = pause
         self.maxFailures = maxFailures
+    }
+
+    package var expressions: [Expression] {
+        [self.computedSize, self.computedPause, self.computedMaxFailures].compactMap { $0 }
+    }
+
+    package var isComputed: Bool {
+        self.computedSize != nil || self.computedPause != nil || self.computedMaxFailures != nil
     }
 
     /// Returns the size of a zero-based batch for `total` targets.
@@ -70,25 +105,24 @@ package struct Batch: Hashable, Sendable, Codable {
 
     /// `2 at once, 30s between batches, halts at the first failure`.
     package var summary: String {
-        func text(_ count: TargetCount) -> String {
-            switch count {
-            case .number(let number): "\(number)"
-            case .percent(let percent): "\(percent)%"
-            }
-        }
+        let size = self.computedSize.map { "'\($0.text)'" } ?? self.size.text
+        let failures = self.computedMaxFailures.map { "'\($0.text)'" } ?? self.maxFailures.text
         var parts: [String] = []
         if let ramp = self.ramp, !ramp.isEmpty {
-            parts.append("\(ramp.map(text).joined(separator: ", then ")), then \(text(self.size)) at once")
+            parts.append("\(ramp.map(\.text).joined(separator: ", then ")), then \(size) at once")
         } else {
-            parts.append(self.size == .number(1) ? "one at a time" : "\(text(self.size)) at once")
+            parts.append(size == "1" ? "one at a time" : "\(size) at once")
         }
-        if self.pause > .zero {
-            parts.append("\(self.pause) between batches")
+        if self.pause > .zero || self.computedPause != nil {
+            parts.append("\(self.computedPause.map { "'\($0.text)'" } ?? self.pause.description) between batches")
         }
-        parts.append(
-            self.maxFailures == .number(0)
-                ? "stops at the first failure" : "stops when more than \(text(self.maxFailures)) have failed"
-        )
+        if self.keepsGoing == true {
+            parts.append("tries every target, and then fails if any has failed")
+        } else {
+            parts.append(
+                failures == "0" ? "stops at the first failure" : "stops when more than \(failures) have failed"
+            )
+        }
         return parts.joined(separator: ", ")
     }
 
@@ -100,5 +134,9 @@ package struct Batch: Hashable, Sendable, Codable {
         case ramp = "ramp"
         case pause = "pause"
         case maxFailures = "maxFailures"
+        case keepsGoing = "keepsGoing"
+        case computedSize = "computedSize"
+        case computedPause = "computedPause"
+        case computedMaxFailures = "computedMaxFailures"
     }
 }

@@ -60,6 +60,10 @@ package struct ForEachAction: Hashable, Sendable, Codable {
     package var serial: TargetCount
     package var pause: Milliseconds
     package var stopAfterFailures: Int
+    /// An expression that replaces `serial` when the step starts.
+    package var computedSerial: Expression?
+    /// `true` if failed iterations do not halt the loop, and otherwise `nil`.
+    package var keepsGoing: Bool?
 
     package init(
         name: String,
@@ -84,5 +88,7 @@ package struct ForEachAction: Hashable, Sendable, Codable {
         case serial = "serial"
         case pause = "pause"
         case stopAfterFailures = "stopAfterFailures"
+        case computedSerial = "computedSerial"
+        case keepsGoing = "keepsGoing"
     }
 }

@@ -5,9 +5,15 @@ extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
         let isSecond =
-            self.reportTo != nil
+            self.reportTo != nil || self.headerNeedsSecondFormat
             || self.regions.contains { $0.states.contains(where: \.needsSecondFormat) }
         return isSecond ? 2 : 1
+    }
+
+    private var headerNeedsSecondFormat: Bool {
+        self.description != nil || self.parameters.contains(where: \.kind.needsSecondFormat)
+            || self.allSelections.contains { $0.labels != nil } || self.hasComputedLocks
+            || self.triggers.contains { $0.computedHoldsFor != nil }
     }
 }
 
@@ -19,8 +25,15 @@ extension PlanState {
         return switch self.action {
         case .confirm: true
         case .choose(let action): action.form != nil
+        case .run(let action): action.expected != nil || action.batch.keepsGoing != nil || action.batch.isComputed
+        case .forEach(let action): action.keepsGoing != nil || action.computedSerial != nil
+        case .call(let action) where action.parameters.contains(where: \.kind.needsSecondFormat): true
         case .call(let action): action.regions.reportTo != nil
         default: false
         }
     }
+}
+
+extension PlanParameter.Kind {
+    fileprivate var needsSecondFormat: Bool { self == .list || self.holdsNodes }
 }

@@ -23,6 +23,8 @@ package struct Plan: Hashable, Sendable, Codable {
     package var title: String
     package var severity: Severity
     package var owner: String?
+    /// Prose for operators, with paragraphs and Markdown links.
+    package var description: String?
     /// The path of the runbook, for positions in messages.
     ///
     /// It does not affect behaviour.
@@ -108,6 +110,7 @@ package struct Plan: Hashable, Sendable, Codable {
         case title = "title"
         case severity = "severity"
         case owner = "owner"
+        case description = "description"
         case source = "source"
         case parameters = "parameters"
         case settings = "settings"

@@ -14,6 +14,11 @@ package struct PlanParameter: Hashable, Sendable, Codable {
         ///
         /// A run stores only its reference, never its value.
         case secret
+        /// A list of strings.
+        case list
+        /// A node of the inventory, which a run stores by its name.
+        case node(role: String?)
+        case nodes(role: String?)
 
         private enum CodingKeys: String, CodingKey {
             case string = "string"
@@ -22,9 +27,14 @@ package struct PlanParameter: Hashable, Sendable, Codable {
             case duration = "duration"
             case choice = "choice"
             case secret = "secret"
+            case list = "list"
+            case node = "node"
+            case nodes = "nodes"
         }
 
         private enum ChoiceCodingKeys: String, CodingKey { case values = "values" }
+        private enum NodeCodingKeys: String, CodingKey { case role = "role" }
+        private enum NodesCodingKeys: String, CodingKey { case role = "role" }
     }
 
     package var name: String
@@ -63,6 +73,8 @@ package struct Selection: Hashable, Sendable, Codable {
     /// Names from parameters are in `computedNodes`.
     package var nodes: [NodeName]?
     package var computedNodes: [Template]?
+    /// The labels that a node must have, or `nil` if there are none.
+    package var labels: [NamedTemplate]?
 
     package init(
         name: String,
@@ -87,12 +99,18 @@ package struct Selection: Hashable, Sendable, Codable {
         case cluster = "cluster"
         case nodes = "nodes"
         case computedNodes = "computedNodes"
+        case labels = "labels"
     }
 }
 
 package struct PlanLock: Hashable, Sendable, Codable {
+    /// The name as written, which is not yet the lock's name if there is a ``template``.
     package var name: String
     package var wait: Milliseconds
+    /// The template of a name that is computed from parameters and settings.
+    package var template: Template?
+    /// The main list of the called runbook whose values ``template`` reads, or `nil` for the run's own values.
+    package var region: RegionID?
 
     package init(name: String, wait: Milliseconds) {
         self.name = name
@@ -102,6 +120,8 @@ package struct PlanLock: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case name = "name"
         case wait = "wait"
+        case template = "template"
+        case region = "region"
     }
 }
 

@@ -26,6 +26,8 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
     package var forEach: ForEach?
     package var condition: Expression
     package var holdsFor: Milliseconds
+    /// An expression over parameters and settings that replaces ``holdsFor`` when the trigger is watched.
+    package var computedHoldsFor: Expression?
     /// The parameters for the run, computed from the condition's facts, or `nil` if there are none.
     package var parameters: [NamedExpression]?
     /// The number of times that the condition must become true before it starts a run, or `nil` for once.
@@ -49,6 +51,7 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
         case forEach = "forEach"
         case condition = "condition"
         case holdsFor = "holdsFor"
+        case computedHoldsFor = "computedHoldsFor"
         case parameters = "parameters"
         case times = "times"
         case unless = "unless"

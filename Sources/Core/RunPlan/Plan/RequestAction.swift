@@ -69,6 +69,8 @@ package struct ActionSpecification: Hashable, Sendable {
     package var repeating: RepeatPolicy
     package var timeout: Milliseconds
     package var verify: Verify?
+    /// The exit statuses with which a command succeeds, or `nil` for zero alone.
+    package var expected: [ClosedRange<Int>]?
 }
 
 extension PlanAction {
@@ -89,7 +91,8 @@ extension PlanAction {
                 effect: action.fullEffect,
                 repeating: action.repeating,
                 timeout: action.timeout,
-                verify: action.verify
+                verify: action.verify,
+                expected: action.expected
             )
         case .request(let action):
             ActionSpecification(

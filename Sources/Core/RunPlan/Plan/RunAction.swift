@@ -27,6 +27,8 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var directory: Template?
     /// The standard input, or `nil` for none.
     package var input: Template?
+    /// The exit statuses that mean success, or `nil` for zero alone.
+    package var expected: [ClosedRange<Int>]?
 
     package init(
         targets: Targets?,
@@ -59,6 +61,7 @@ package struct RunAction: Hashable, Sendable, Codable {
         case environment = "environment"
         case directory = "directory"
         case input = "input"
+        case expected = "expected"
     }
 }
 

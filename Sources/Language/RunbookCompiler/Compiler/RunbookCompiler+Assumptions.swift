@@ -32,7 +32,7 @@ extension RunbookCompiler {
         let called = self.regions.flatMap(\.states).flatMap { state -> [Selection] in
             if case .call(let call) = state.action { call.selections } else { [] }
         }
-        let selected = Set(self.syntax.selections.compactMap { $0.role?.value } + called.compactMap(\.role)).sorted()
+        let selected = Set(self.syntax.selectionRoles.compactMap(\.role) + called.compactMap(\.role)).sorted()
         for role in roles {
             if RoleTraits.builtIn(named: role.value)?.hasQuorum == false {
                 self.report(.builtInRoleIsNoQuorum(role.value, at: role.span))
@@ -44,7 +44,7 @@ extension RunbookCompiler {
     }
 
     private mutating func isSelection(_ name: Spanned<String>) -> Bool {
-        let known = self.syntax.selections.map(\.name.value)
+        let known = self.syntax.selectionRoles.map(\.name)
         guard known.contains(name.value) else {
             self.report(.unknownSelection(name.value, at: name.span, known: known))
             return false
@@ -53,7 +53,7 @@ extension RunbookCompiler {
     }
 
     private mutating func check(_ states: [Spanned<NodeInitialState>], of selection: String) {
-        let role = self.syntax.selections.first { $0.name.value == selection }?.role?.value
+        let role = self.syntax.selectionRoles.first { $0.name == selection }?.role
         if let role, role != RoleTraits.zookeeper.name {
             for state in states where [.behind, .lost].contains(state.value) {
                 self.report(.beginsAsNoNodeCan(state.value.rawValue, role: role, at: state.span))

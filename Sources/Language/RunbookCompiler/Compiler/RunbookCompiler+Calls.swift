@@ -110,7 +110,7 @@ extension RunbookCompiler {
                 continue
             }
             let wanted = parameter.kind.type
-            if type != .error, type != .dyn, !type.fits(wanted) {
+            if type != .error, type != .dyn, !type.fits(wanted), !parameter.kind.takesNames(type) {
                 self.report(.wrongArgument(argument.value, is: type, wanted: parameter.kind, at: argument.span))
             }
             if case .choice(let known) = parameter.kind,

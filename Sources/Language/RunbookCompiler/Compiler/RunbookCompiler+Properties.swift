@@ -43,7 +43,7 @@ extension RunbookCompiler {
             return .neverTogether(steps.map { StepName($0.value) })
         case .before: return nil
         case .atMost(let count, let selection):
-            let names = self.syntax.selections.map(\.name.value)
+            let names = self.syntax.selectionRoles.map(\.name)
             if !names.contains(selection.value) {
                 self.report(.unknownSelection(selection.value, at: selection.span, known: names))
             }

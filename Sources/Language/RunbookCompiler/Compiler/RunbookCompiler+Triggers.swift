@@ -20,6 +20,8 @@ extension RunbookCompiler {
             return nil
         }
         var trigger = PlanTrigger(condition: condition, holdsFor: syntax.holdsFor?.value ?? .zero)
+        trigger.computedHoldsFor = syntax.computedHoldsFor.flatMap { self.holdTime($0, among: declared) }
+        self.checkReadsNoNodeParameter([condition] + parameters.map(\.value), in: syntax)
         trigger.parameters = parameters.isEmpty ? nil : parameters
         trigger.times = (syntax.times?.value).map { PlanTimes(count: $0.count, window: $0.window) }
         trigger.unless = syntax.unless.flatMap { self.inhibitor($0, in: scope) }
@@ -65,7 +67,10 @@ extension RunbookCompiler {
         in scope: TypeScope
     ) -> NamedExpression? {
         self.checkThatTriggersMayGive(syntax.name)
-        let wanted = declared.first { $0.name == syntax.name.value }?.kind.type
+        let kind = declared.first { $0.name == syntax.name.value }?.kind
+        let given =
+            kind?.holdsNodes == true ? syntax.value?.cel.map { $0.check(in: scope.environment(for: $0)).0 } : nil
+        let wanted = given.flatMap { kind?.takesNames($0) == true ? $0 : nil } ?? kind?.type
         let value = syntax.value.flatMap { self.expression($0, expecting: wanted, in: scope) }
         return value.map { NamedExpression(name: syntax.name.value, value: $0) }
     }

@@ -159,7 +159,10 @@ extension RunbookCompiler {
         let isLocal = syntax.local?.value ?? false
         if isLocal, let given = syntax.targets {
             self.report(.localWithTargets(at: given.span, local: syntax.local?.span))
-        } else if isLocal, let place = syntax.batch?.size?.span ?? syntax.batch?.maxFailures?.span {
+        } else if isLocal,
+            let place = syntax.batch?.size?.span ?? syntax.batch?.maxFailures?.span ?? syntax.batch?.computedSize?.span
+                ?? syntax.batch?.computedMaxFailures?.span ?? syntax.batch?.keepGoing
+        {
             self.report(.localWithTargets(at: place, local: syntax.local?.span))
         }
         if !isLocal, syntax.targets == nil, implied == nil {
@@ -185,7 +188,7 @@ extension RunbookCompiler {
             effect: self.effect(syntax, implied, at: step.verbSpan),
             repeating: syntax.repeating?.value ?? .guarded,
             timeout: step.timeout?.value ?? .minutes(1),
-            batch: self.batch(syntax.batch),
+            batch: self.batch(syntax.batch, in: scope.types),
             verify: verify
         )
         if case .command = command, !environment.isEmpty {
@@ -194,6 +197,7 @@ extension RunbookCompiler {
         scope.commands = syntax.knownCommands
         action.knownEffect = syntax.knownEffect(of: scope.commands)
         action.become = self.become(syntax.become, isLocal: isLocal)
+        action.expected = syntax.expected.isEmpty ? nil : syntax.expected
         action.directory = syntax.directory.flatMap { self.template($0, in: types) }
         action.input = syntax.input.flatMap { self.sentTemplate($0, in: types) }
         return .run(action)
@@ -269,16 +273,21 @@ extension RunbookCompiler {
         }
     }
 
-    private func batch(_ syntax: BatchSyntax?) -> Batch {
+    private mutating func batch(_ syntax: BatchSyntax?, in types: TypeScope) -> Batch {
         guard let syntax else {
             return .oneByOne
         }
-        return Batch(
+        var batch = Batch(
             size: syntax.size?.value.count ?? .number(1),
             ramp: syntax.ramp.isEmpty ? nil : syntax.ramp.map(\.value.count),
             pause: syntax.pause?.value ?? .zero,
             maxFailures: syntax.maxFailures?.value.count ?? .number(0)
         )
+        batch.keepsGoing = syntax.keepGoing.map { _ in true }
+        batch.computedSize = syntax.computedSize.flatMap { self.count($0, in: types) }
+        batch.computedMaxFailures = syntax.computedMaxFailures.flatMap { self.count($0, in: types) }
+        batch.computedPause = syntax.computedPause.flatMap { self.expression($0, expecting: .duration, in: types) }
+        return batch
     }
 
     mutating func verify(_ syntax: VerifySyntax, _ scope: RegionScope) -> Verify? {
@@ -344,16 +353,17 @@ extension RunbookCompiler {
         guard let elements else {
             return nil
         }
-        return .forEach(
-            ForEachAction(
-                name: name,
-                elements: elements.expression,
-                body: body,
-                serial: syntax.serial?.value.count ?? .number(1),
-                pause: syntax.pause?.value ?? .zero,
-                stopAfterFailures: syntax.stopAfterFailures?.value ?? 1
-            )
+        var action = ForEachAction(
+            name: name,
+            elements: elements.expression,
+            body: body,
+            serial: syntax.serial?.value.count ?? .number(1),
+            pause: syntax.pause?.value ?? .zero,
+            stopAfterFailures: syntax.stopAfterFailures?.value ?? 1
         )
+        action.computedSerial = syntax.computedSerial.flatMap { self.count($0, in: scope.types) }
+        action.keepsGoing = syntax.keepGoing.map { _ in true }
+        return .forEach(action)
     }
 
     private mutating func set(_ values: [SetSyntax], _ scope: inout RegionScope) -> PlanAction? {

@@ -132,6 +132,7 @@ package struct RunbookCompiler {
             regions: []
         )
         plan.owner = syntax.owner?.value
+        plan.description = syntax.description?.value
         var reported = self.callersReportTo
         let channels = syntax.reportTo.map(\.value).filter { reported.insert($0).inserted }
         plan.reportTo = channels.isEmpty ? nil : channels
@@ -140,10 +141,10 @@ package struct RunbookCompiler {
         plan.deadline = syntax.deadline?.value
         plan.parameters = syntax.parameters.compactMap { self.parameter($0) }
         plan.settings = self.settings()
-        plan.selections = syntax.selections.map { self.selection($0) }
-        plan.locks = syntax.locks.map { PlanLock(name: $0.name.value, wait: $0.wait?.value ?? .zero) }
+        plan.selections = syntax.selections.map { self.selection($0) } + plan.parameters.compactMap(\.selection)
         plan.autonomy = self.autonomy() ?? plan.autonomy
         let main = self.region(role, syntax.steps, .main)
+        plan.locks = syntax.locks.compactMap { self.lock($0, ofCalled: role == .called ? main : nil) }
         if let steps = syntax.onFailure?.steps {
             plan.onFailure = self.region(.onFailure, steps, .onFailure)
         }
@@ -159,7 +160,8 @@ package struct RunbookCompiler {
         plan.assumptions = syntax.assumptions.map { self.assumptions($0) }
         plan.regions = self.regions
         plan.clusters = self.clusterNames.isEmpty ? nil : self.clusterNames
-        for lock in self.calledLocks where !plan.locks.contains(where: { $0.name == lock.name }) {
+        for lock in self.calledLocks
+        where !plan.locks.contains(where: { $0.name == lock.name && $0.region == lock.region }) {
             plan.locks.append(lock)
         }
         var regions = plan.runbookRegions
@@ -167,6 +169,7 @@ package struct RunbookCompiler {
         if role == .main {
             plan.format = plan.oldestFormat
             self.checkCallsNamedCleanup(in: plan)
+            self.checkLocksOfCalls(in: plan)
             if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasErrors, !self.earlier.hasErrors {
                 self.checkParametersAreGiven(plan)
             }
@@ -221,6 +224,9 @@ package struct RunbookCompiler {
         case .int: kind = .int
         case .bool: kind = .bool
         case .duration: kind = .duration
+        case .list: kind = .list
+        case .node: kind = .node(role: syntax.role?.value)
+        case .nodes: kind = .nodes(role: syntax.role?.value)
         case .secret:
             kind = .secret
             if let given = syntax.defaultValue {
@@ -253,7 +259,7 @@ package struct RunbookCompiler {
 
     private mutating func selection(_ syntax: SelectionSyntax) -> Selection {
         let isEmpty = syntax.role == nil && syntax.nodes?.isEmpty ?? true && syntax.datacenter == nil
-        if isEmpty, syntax.cluster == nil, !syntax.isIncomplete {
+        if isEmpty, syntax.cluster == nil, syntax.labels.isEmpty, !syntax.isIncomplete {
             self.report(.emptySelection(syntax.name.value, at: syntax.name.span))
         }
         let datacenter = syntax.datacenter.flatMap { template in
@@ -265,7 +271,12 @@ package struct RunbookCompiler {
         for node in syntax.nodes ?? [] where parameters.contains(node.text) {
             self.report(.expressionAsNode(node.text, at: node.span))
         }
-        return Selection(
+        let labels = syntax.labels.compactMap { label in
+            self.template(label.value, in: self.environment.parametersOnly).map {
+                NamedTemplate(name: label.name.value, value: $0)
+            }
+        }
+        var selection = Selection(
             name: syntax.name.value,
             role: syntax.role?.value,
             datacenter: datacenter,
@@ -273,6 +284,8 @@ package struct RunbookCompiler {
             nodes: templates?.compactMap { $0.cel.soleLiteral.map { NodeName($0) } },
             computedNodes: computed.isEmpty ? nil : computed
         )
+        selection.labels = labels.isEmpty ? nil : labels
+        return selection
     }
 
     private mutating func autonomy() -> Autonomy? {
@@ -455,6 +468,18 @@ extension PlanParameter.Kind {
         case .int: .int
         case .bool: .bool
         case .duration: .duration
+        case .list: .list(.string)
+        case .node: .record(ResultTypes.node)
+        case .nodes: .list(.record(ResultTypes.node))
+        }
+    }
+
+    /// Whether a value of this type is the name of a node, or a list of names, that the parameter can take.
+    func takesNames(_ type: CELType) -> Bool {
+        switch self {
+        case .node: type.fits(.string)
+        case .nodes: type.fits(.list(.string))
+        default: false
         }
     }
 }

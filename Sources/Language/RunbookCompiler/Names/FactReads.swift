@@ -32,11 +32,18 @@ struct FactReads {
     /// Visits a node and returns the node lists that its value comes from.
     private mutating func sources(of node: CELNode) -> Set<String> {
         switch node.kind {
+        case .global("parameters"):
+            self.read.formUnion(self.names.filter { $0.hasPrefix(Selection.name(ofParameter: "")) })
+            return []
         case .global(let name):
             return self.names.contains(name) ? [name] : []
         case .local(let name, _):
             return self.locals.last { $0.name == name }?.sources ?? []
         case .select(let selection), .has(let selection), .optionalSelect(let selection):
+            if case .global("parameters") = selection.operand.kind {
+                let name = Selection.name(ofParameter: selection.field)
+                return self.names.contains(name) ? [name] : []
+            }
             let sources = self.sources(of: selection.operand)
             if ResultTypes.observedFieldNames.contains(selection.field) || selection.field == "observed_at" {
                 self.read.formUnion(sources)

@@ -49,6 +49,9 @@ struct TypeEnvironment {
         case .int: .int
         case .bool: .bool
         case .duration: .duration
+        case .list: .list(.string)
+        case .node: .record(ResultTypes.node)
+        case .nodes: .list(.record(ResultTypes.node))
         }
     }
 
@@ -130,6 +133,7 @@ final class StepTypes {
     /// equals through variables and results.
     func origins(of expression: ExpressionSyntax?) -> Set<String> {
         var names = Set(expression?.cel?.freeNames ?? [])
+        names.formUnion(expression?.cel?.parameterPaths ?? [])
         var next = expression?.cel?.root
         for _ in 0..<Self.originLimit {
             guard let node = next.take() else { break }
@@ -278,7 +282,11 @@ struct TypeScope {
 
     /// The names that an expression mentions and that are, or may be, nodes or lists of nodes, whose facts can go stale.
     func nodeNames(in expression: CELExpression) -> [String] {
-        expression.freeNames.filter { name in self.variables[name].map(Self.mayHoldNodes) ?? false }
+        let names = expression.freeNames.filter { name in self.variables[name].map(Self.mayHoldNodes) ?? false }
+        guard expression.freeNames.contains("parameters"), case .record(let all)? = self.variables["parameters"] else {
+            return names
+        }
+        return names + all.fields.filter { Self.mayHoldNodes($0.type) }.map { Selection.name(ofParameter: $0.name) }
     }
 
     /// Whether the expression yields a single node.

@@ -17,7 +17,9 @@ struct OrderRules {
 
     init(_ rules: LintRules) {
         self.rules = rules
-        self.members = rules.clusterMembers
+        let roles = (RoleTraits.builtIn + rules.declaredQuorums).map(\.name)
+        let lists = rules.syntax.parameters.filter { $0.kind?.value == .nodes && roles.contains($0.role?.value ?? "") }
+        self.members = rules.clusterMembers.union(lists.map { Selection.name(ofParameter: $0.name.value) })
     }
 
     func check(_ act: RuleRegion.Action) -> [Diagnostic] {
@@ -42,7 +44,9 @@ struct OrderRules {
     /// A `require` serializes them regardless of the batch size.
     func severalAtOnce(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let batch = act.syntax.batch,
-            let size = ([batch.size].compactMap { $0 } + batch.ramp).first(where: \.value.isMoreThanOne),
+            let size = ([batch.size ?? self.defaultCount(batch.computedSize)].compactMap { $0 } + batch.ramp).first(
+                where: \.value.isMoreThanOne
+            ),
             act.effect.takesDown, act.step.require == nil,
             act.isOver(self.members)
         else {
@@ -58,17 +62,36 @@ struct OrderRules {
         ]
     }
 
+    /// Returns the default of a count that is just one parameter or setting, which is all that the text shows.
+    private func defaultCount(_ expression: ExpressionSyntax?) -> Spanned<CountSyntax>? {
+        guard let expression, case .select(let field)? = expression.cel?.root.kind,
+            case .global(let root) = field.operand.kind, root == "parameters" || root == "settings"
+        else {
+            return nil
+        }
+        let declared = root == "settings" ? self.rules.syntax.settings : self.rules.syntax.parameters
+        let text = declared.first { $0.name.value == field.field }?.defaultValue?.value
+        return switch text.flatMap({ TargetCount(text: $0, least: 0) }) {
+        case .number(let number): Spanned(.number(number), at: expression.span)
+        case .percent(let percent): Spanned(.percent(percent), at: expression.span)
+        case nil: nil
+        }
+    }
+
     /// Warns about tolerating failures while taking nodes down.
     private func goesOn(_ act: RuleRegion.Action) -> [Diagnostic] {
-        guard let failures = act.syntax.batch?.maxFailures, failures.value.isMoreThanNone else {
+        let batch = act.syntax.batch
+        let failures = batch?.maxFailures ?? self.defaultCount(batch?.computedMaxFailures)
+        guard let span = batch?.keepGoing ?? failures.flatMap({ $0.value.isMoreThanNone ? $0.span : nil }) else {
             return []
         }
         return [
             .advice(
                 Code(412),
                 "'\(act.step.name.value)' continues after a node has failed",
-                at: failures.span,
-                help: "write max_failures: 0 to stop at the first failure"
+                at: span,
+                help:
+                    "\(batch?.keepGoing == nil ? "write max_failures: 0" : "remove 'keep_going'") to stop at the first failure"
             )
         ]
     }
@@ -116,7 +139,8 @@ struct OrderRules {
             return []
         }
         var found: [Diagnostic] = []
-        if let serial = loop.syntax.serial, serial.value.isMoreThanOne {
+        if let serial = loop.syntax.serial ?? self.defaultCount(loop.syntax.computedSerial), serial.value.isMoreThanOne
+        {
             found.append(
                 .advice(
                     Code(411),
@@ -126,13 +150,14 @@ struct OrderRules {
                 )
             )
         }
-        if let tolerated = loop.syntax.stopAfterFailures, tolerated.value > 1 {
+        let tolerated = loop.syntax.stopAfterFailures.flatMap { $0.value > 1 ? $0.span : nil }
+        if let span = loop.syntax.keepGoing ?? tolerated {
             found.append(
                 .advice(
                     Code(412),
                     "the loop takes down the next node after one has failed",
-                    at: tolerated.span,
-                    help: "write stop_after_failures: 1"
+                    at: span,
+                    help: loop.syntax.keepGoing == nil ? "write stop_after_failures: 1" : "remove 'keep_going'"
                 )
             )
         }

@@ -187,7 +187,7 @@ enum TimeRules {
         let isAutomatic = rules.plan.autonomy == .automatic
         return rules.syntax.triggers.flatMap { trigger -> [Diagnostic] in
             var found: [Diagnostic] = []
-            if trigger.holdsFor == nil {
+            if trigger.holdsFor == nil, trigger.computedHoldsFor == nil {
                 found.append(
                     .advice(
                         Code(443),

@@ -26,6 +26,7 @@ extension KeyTable {
             "The runbook's name."
         ),
         Key("title", .text, "A one-line summary."),
+        Key("description", .text, "Prose for operators, of at most 8192 bytes, with paragraphs and Markdown links."),
         Key("severity", .word(of: Severity.self), "The severity of the failure that the runbook repairs."),
         Key("owner", .text, "The person or team that maintains the runbook."),
         Key(
@@ -68,7 +69,7 @@ extension KeyTable {
         Key(
             "locks",
             .list(.either(.text, .table(.lock))),
-            "Locks that the run holds exclusively: 'cluster', or any other name."
+            "Locks that the run holds exclusively: 'cluster', or any other name. It can use ${{ parameters.NAME }}."
         ),
         Key("assume", .table(.assume), "The bounds of 'selfheal verify'. Its options override them."),
         Key("properties", .list(.table(.property)), "Invariants that 'selfheal verify' checks for every possible run."),
@@ -91,7 +92,8 @@ extension KeyTable {
         [
             Key("type", .word(of: ParameterSyntax.Kind.self), required: true, "The type of the value."),
             Key("values", .texts, "The allowed values of an enum."),
-            Key("default", .text, "The default. A parameter without one is required."),
+            Key("role", .text, "The role that the nodes of a 'node' or 'nodes' parameter must have."),
+            Key("default", .texts, "The default. A parameter without one is required."),
             Key("description", .text, "The purpose of the parameter."),
         ]
     )
@@ -101,7 +103,7 @@ extension KeyTable {
         [
             Key(
                 "type",
-                .word(ParameterSyntax.Kind.allCases.filter { $0 != .secret }.map(\.rawValue)),
+                .word(ParameterSyntax.Kind.ofSettings.map(\.rawValue)),
                 required: true,
                 "The type of the value."
             ),
@@ -122,14 +124,19 @@ extension KeyTable {
                 "Selects from this cluster or datacenter instead of the run's own cluster; '*' for all. It can use ${{ parameters.NAME }}."
             ),
             Key("nodes", .texts, "Selects nodes by name. It can use ${{ parameters.NAME }}."),
+            Key(
+                "labels",
+                .map(.text),
+                "Selects the nodes with all these labels. Values can use ${{ parameters.NAME }}."
+            ),
         ],
-        rules: [.atLeastOne(["role", "datacenter", "cluster", "nodes"])]
+        rules: [.atLeastOne(["role", "datacenter", "cluster", "nodes", "labels"])]
     )
 
     static let lock = KeyTable(
         "lock",
         [
-            Key("name", .text, required: true, "The lock's name."),
+            Key("name", .text, required: true, "The lock's name. It can use ${{ parameters.NAME }}."),
             Key("wait", .duration, "The time that a run waits for the lock before it is refused."),
         ]
     )

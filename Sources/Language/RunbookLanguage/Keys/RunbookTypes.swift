@@ -30,4 +30,7 @@ extension ValueType {
         .string(matching: "^([1-9][0-9]?|100)%$", label: "percentage")
     )
     .named("share")
+
+    /// A text that is not meant as a number or a percentage.
+    static let countExpression = ValueType.string(matching: "^.*[^0-9%.+ -].*$", label: "expression")
 }

@@ -17,7 +17,11 @@ extension KeyTable {
             ),
             Key("cron", .text, "Starts the runbook on a schedule, such as '30 3 * * sun'."),
             Key("for_each", .table(.triggerForEach), "Evaluates the condition separately for each node of a list."),
-            Key("for", .duration, "The time for which the condition must stay true."),
+            Key(
+                "for",
+                .computedDuration,
+                "The time for which the condition must stay true. An expression can read settings and the defaults of parameters."
+            ),
             Key("times", .rate, "The number of occurrences that start the runbook, such as '3 per 10m'."),
             Key("unless", .table(.inhibitRule), "An event that cancels the trigger if it follows soon enough."),
             Key("timezone", .text, "The time zone of the schedule, such as Europe/Berlin. Defaults to UTC."),

@@ -62,6 +62,7 @@ extension KeyTable {
             ),
             Key("directory", .text, "The working directory, as an absolute path. Defaults to the home directory."),
             Key("stdin", .text, "The standard input. Defaults to empty."),
+            Key("expect_status", .texts, "The exit statuses that mean success, such as [0, 1] or 0..2. Defaults to 0."),
             Key(
                 "effect",
                 .word(of: EffectClass.self),
@@ -87,15 +88,20 @@ extension KeyTable {
     static let batch = KeyTable(
         "batch",
         [
-            Key("size", .share, "The number of targets at once, such as 2 or 25%."),
+            Key("size", .either(.share, .countExpression), "The number of targets at once, such as 2 or 25%."),
             Key("ramp", .list(.share), "The sizes of the first batches, before 'size' applies: [1, 5, 25%]."),
             Key("order", .expression, "The sort key of 'target', in ascending order."),
-            Key("pause", .duration, "The time between batches."),
+            Key("pause", .computedDuration, "The time between batches."),
             Key(
                 "max_failures",
-                .either(.int(0...100_000), .string(matching: "^([1-9][0-9]?|100|0)%$", label: "percentage")),
+                .either(
+                    .int(0...100_000),
+                    .string(matching: "^([1-9][0-9]?|100|0)%$", label: "percentage"),
+                    .countExpression
+                ),
                 "The number of targets that may fail before the step stops."
             ),
+            Key("keep_going", .bool, default: false, "Whether every target is tried before the step fails."),
         ]
     )
 
@@ -221,9 +227,14 @@ extension KeyTable {
         [
             Key("as", .runbookIdentifier, required: true, "The variable that holds the element."),
             Key("in", .expression, required: true, "The list."),
-            Key("serial", .share, "The number of elements at once, such as 2 or 25%. Defaults to 1."),
+            Key(
+                "serial",
+                .either(.share, .countExpression),
+                "The number of elements at once, such as 2 or 25%. Defaults to 1."
+            ),
             Key("pause", .computedDuration, "The time between elements."),
             Key("stop_after_failures", .int(1...100_000), "No further element begins after this many have failed."),
+            Key("keep_going", .bool, default: false, "Whether every element is tried before the step fails."),
         ]
     )
 

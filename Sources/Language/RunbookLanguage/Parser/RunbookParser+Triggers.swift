@@ -25,7 +25,7 @@ extension RunbookParser {
         let kinds = reader.pairs(of: Self.kinds)
         let forEachNode = reader.take("for_each")
         let forEach = forEachNode.flatMap(self.triggerForEach)
-        let holdsFor = reader.duration("for")
+        let (holdsFor, computedHoldsFor) = self.delay("for", &reader)
         let labels = reader.named("labels", "a mapping of labels to values")
         let parameters = reader.named("parameters", "a mapping of parameters to labels or expressions")
         var timezone = reader.text("timezone")
@@ -71,6 +71,7 @@ extension RunbookParser {
                     condition: condition,
                     parameters: self.arguments(parameters ?? [], reader),
                     holdsFor: holdsFor,
+                    computedHoldsFor: computedHoldsFor,
                     times: times,
                     unless: unless,
                     cooldown: cooldown,

@@ -209,6 +209,7 @@ extension RunbookParser {
         run.become = reader.take("become").flatMap { self.become($0, reader) }
         run.directory = reader.take("directory").flatMap { reader.template($0, "directory") }
         run.input = reader.take("stdin").flatMap { reader.template($0, "stdin") }
+        run.expected = self.exitStatuses(&reader)
         return run
     }
 
@@ -219,12 +220,19 @@ extension RunbookParser {
             return nil
         }
         defer { reader.finish() }
+        let (size, computedSize) = self.count("size", least: 1, &reader)
+        let (pause, computedPause) = self.delay("pause", &reader)
+        let (maxFailures, computedMaxFailures) = self.count("max_failures", least: 0, &reader)
         return BatchSyntax(
-            size: reader.count("size", least: 1),
+            size: size,
             ramp: reader.counts("ramp", least: 1),
             order: reader.expression("order"),
-            pause: reader.duration("pause"),
-            maxFailures: reader.count("max_failures", least: 0)
+            pause: pause,
+            maxFailures: maxFailures,
+            computedSize: computedSize,
+            computedPause: computedPause,
+            computedMaxFailures: computedMaxFailures,
+            keepGoing: self.keepGoing(excluding: "max_failures", &reader)
         )
     }
 
@@ -318,13 +326,16 @@ extension RunbookParser {
         }
         let steps = step.require("steps", because: "list the steps for each element, next to 'for_each:'")
         let (pause, computedPause) = self.span("pause", &reader)
+        let (serial, computedSerial) = self.count("serial", least: 1, &reader)
         return ForEachSyntax(
             name: name,
             elements: reader.requiredExpression("in", because: "add the list to iterate over: in: ensemble"),
-            serial: reader.count("serial", least: 1),
+            serial: serial,
             pause: pause,
             computedPause: computedPause,
             stopAfterFailures: reader.int("stop_after_failures"),
+            computedSerial: computedSerial,
+            keepGoing: self.keepGoing(excluding: "stop_after_failures", &reader),
             steps: steps.map { self.steps($0, of: "the loop", under: "steps") } ?? []
         )
     }
@@ -366,7 +377,7 @@ extension RunbookParser {
     }
 
     /// Whether a text was meant to be a duration, right or wrong.
-    private static func looksLikeDuration(_ text: String) -> Bool {
+    static func looksLikeDuration(_ text: String) -> Bool {
         let length = text.hasPrefix("-") ? text.dropFirst() : text[...]
         return length.first?.isNumber ?? true && length.allSatisfy(self.isOfDuration)
     }

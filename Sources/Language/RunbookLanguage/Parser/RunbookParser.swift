@@ -65,6 +65,7 @@ package struct RunbookParser {
         syntax.title = reader.plainText("title")
         syntax.severity = reader.word("severity")
         syntax.owner = reader.plainText("owner")
+        syntax.description = self.description(&reader)
         syntax.parameters =
             reader.named("parameters", "a mapping of names to parameters")?.map(self.parameter) ?? []
         syntax.settings = reader.named("settings", "a mapping of names to settings")?.map(self.setting) ?? []
@@ -111,9 +112,17 @@ package struct RunbookParser {
     // MARK: Parameters, settings, selections, triggers, locks
 
     private func parameter(name: Spanned<String>, node: YAMLNode) -> ParameterSyntax {
-        self.value(.parameter, name, node, "{ type: string }", ParameterSyntax.Kind.allCases) { reader in
-            reader.plainText("default")
+        var role: Spanned<String>?
+        var parameter = self.value(.parameter, name, node, "{ type: string }", ParameterSyntax.Kind.allCases) {
+            reader in
+            role = reader.plainText("role")
+            return self.parameterDefault(&reader)
         }
+        if let role, let kind = parameter.kind?.value, !kind.holdsNodes {
+            self.sink.report(.roleWithoutNodes(name.value, at: role.span))
+        }
+        parameter.role = role
+        return parameter
     }
 
     /// Parses a setting.
@@ -121,12 +130,14 @@ package struct RunbookParser {
     /// It needs a default because the configuration may omit it, and it cannot be secret because it is stored in the
     /// plan.
     private func setting(name: Spanned<String>, node: YAMLNode) -> ParameterSyntax {
-        let kinds = ParameterSyntax.Kind.allCases.filter { $0 != .secret }
+        let kinds = ParameterSyntax.Kind.ofSettings
         let setting = self.value(.setting, name, node, "{ type: duration, default: 2m }", kinds) { reader in
             reader.requiredText("default", because: "the default applies if the configuration does not set it")
         }
         if let kind = setting.kind, kind.value == .secret {
             self.sink.report(.secretSetting(name.value, at: kind.span))
+        } else if let kind = setting.kind, !kinds.contains(kind.value) {
+            self.sink.report(.parameterTypeOfSetting(name.value, kind.value.rawValue, at: kind.span))
         }
         return setting
     }
@@ -179,6 +190,9 @@ package struct RunbookParser {
             cluster: reader.template("cluster"),
             nodes: reader.someTemplates("nodes")
         )
+        selection.labels = (reader.named("labels", "a mapping of labels to values") ?? []).compactMap { name, value in
+            reader.template(value, name.value).map { EnvironmentSyntax(name: name, value: $0) }
+        }
         selection.isIncomplete = !reader.unknownKeys.isEmpty || self.sink.diagnostics.count > before
         reader.finish()
         return selection
@@ -189,12 +203,12 @@ package struct RunbookParser {
             guard let reader = MappingReader.forTexts(self.sink, at: node.span) else {
                 return nil
             }
-            return reader.plain(reader.text(node, "locks"), "locks").map { LockSyntax(name: $0, wait: nil) }
+            return reader.template(node, "locks").map { LockSyntax(name: $0, wait: nil) }
         }
         guard var reader = MappingReader(node, what: "a lock", keys: .lock, sink: self.sink) else {
             return nil
         }
-        let name = reader.plain(reader.requiredText("name"), "name")
+        let name = reader.require("name").flatMap { reader.template($0, "name") }
         let wait = reader.duration("wait")
         reader.finish()
         return name.map { LockSyntax(name: $0, wait: wait) }

@@ -42,15 +42,8 @@ extension RunbookParser {
 
     /// `200` or `200..299`.
     private func status(_ text: Spanned<String>) -> ClosedRange<Int>? {
-        let statuses = 100...599
-        if let number = Int(text.value), statuses.contains(number) {
-            return number...number
-        }
-        let parts = text.value.split(separator: ".", omittingEmptySubsequences: false)
-        if parts.count == 3, parts[1].isEmpty, let low = Int(parts[0]), let high = Int(parts[2]), low <= high,
-            statuses.contains(low), statuses.contains(high)
-        {
-            return low...high
+        if let range = Self.statuses(text.value, within: 100...599) {
+            return range
         }
         self.sink.report(.badStatus(text.value, at: text.span))
         return nil

@@ -15,6 +15,7 @@ package struct RunbookSyntax: Sendable {
     package var title: Spanned<String>?
     package var severity: Spanned<Severity>?
     package var owner: Spanned<String>?
+    package var description: Spanned<String>?
     package var parameters: [ParameterSyntax] = []
     /// The settings that the configuration supplies.
     ///
@@ -51,6 +52,14 @@ package struct ParameterSyntax: Sendable {
         case duration
         case choice = "enum"
         case secret
+        case list
+        case node
+        case nodes
+
+        /// The types that a setting can have.
+        static let ofSettings: [Kind] = [.string, .int, .bool, .duration, .choice]
+
+        package var holdsNodes: Bool { self == .node || self == .nodes }
     }
 
     package var name: Spanned<String>
@@ -59,6 +68,7 @@ package struct ParameterSyntax: Sendable {
     package var values: [Spanned<String>]
     package var defaultValue: Spanned<String>?
     package var description: String?
+    package var role: Spanned<String>?
 }
 
 package struct SelectionSyntax: Sendable {
@@ -67,6 +77,7 @@ package struct SelectionSyntax: Sendable {
     package var datacenter: TemplateSyntax?
     package var cluster: TemplateSyntax?
     package var nodes: [TemplateSyntax]?
+    package var labels: [EnvironmentSyntax] = []
     /// Whether it had an error, which has been reported.
     package var isIncomplete = false
 }
@@ -83,6 +94,8 @@ package struct TriggerSyntax: Sendable {
     /// The parameters for the run, computed from the condition's facts.
     package var parameters: [CallSyntax.Argument]
     package var holdsFor: Spanned<Milliseconds>?
+    /// The `for`, if it is an expression.
+    package var computedHoldsFor: ExpressionSyntax?
     /// The number of occurrences needed to start a run.
     package var times: Spanned<RateLimit>?
     package var unless: InhibitorSyntax?
@@ -140,7 +153,7 @@ package struct RateLimit: Hashable, Sendable {
 }
 
 package struct LockSyntax: Sendable {
-    package var name: Spanned<String>
+    package var name: TemplateSyntax
     package var wait: Spanned<Milliseconds>?
 }
 

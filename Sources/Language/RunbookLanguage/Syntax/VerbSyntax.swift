@@ -74,6 +74,8 @@ package struct RunSyntax: Sendable {
     @OutOfLine package var become: Spanned<BecomeSyntax>?
     package var directory: TemplateSyntax?
     package var input: TemplateSyntax?
+    /// The exit statuses that mean success; empty when not given.
+    package var expected: [ClosedRange<Int>] = []
 }
 
 /// A shell script, with its YAML scalar.
@@ -108,6 +110,12 @@ package struct BatchSyntax: Sendable {
     package var order: ExpressionSyntax?
     package var pause: Spanned<Milliseconds>?
     package var maxFailures: Spanned<CountSyntax>?
+    /// The keys that are expressions.
+    package var computedSize: ExpressionSyntax?
+    package var computedPause: ExpressionSyntax?
+    package var computedMaxFailures: ExpressionSyntax?
+    /// The position of `keep_going`, if it is true.
+    package var keepGoing: SourceSpan?
 }
 
 package struct ApproveSyntax: Sendable {
@@ -162,6 +170,9 @@ package struct ForEachSyntax: Sendable {
     /// The pause, if it is an expression.
     package var computedPause: ExpressionSyntax?
     package var stopAfterFailures: Spanned<Int>?
+    package var computedSerial: ExpressionSyntax?
+    /// The position of `keep_going`, if it is true.
+    package var keepGoing: SourceSpan?
     package var steps: [StepSyntax]
 }
 

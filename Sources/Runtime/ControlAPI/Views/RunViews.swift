@@ -159,6 +159,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var leftBehind: [String]?
     /// Whether a cancel can undo its steps.
     package var canUndo: Bool?
+    /// The description of its runbook.
+    package var description: String?
     /// The run that this one retries.
     package var retryOf: String?
     /// The run that retries this one.
@@ -210,6 +212,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case pause = "pause"
         case leftBehind = "left_behind"
         case canUndo = "can_undo"
+        case description = "description"
         case retryOf = "retry_of"
         case retriedBy = "retried_by"
         case isPaging = "is_paging"

@@ -37,6 +37,8 @@ package struct RunbookDetail: Hashable, Sendable, Codable {
     package var digest: String
     package var source: String
     package var parameters: [ValueField]
+    /// Prose with paragraphs and Markdown links.
+    package var description: String?
 
     package init(summary: RunbookEntry, digest: String, source: String, parameters: [ValueField]) {
         self.summary = summary
@@ -49,6 +51,7 @@ package struct RunbookDetail: Hashable, Sendable, Codable {
         case summary = "summary"
         case digest = "digest"
         case source = "source"
+        case description = "description"
         case parameters = "parameters"
     }
 }
@@ -107,6 +110,8 @@ package struct PlanOutline: Hashable, Sendable, Codable {
     /// `nil` if the run has no time limit.
     package var worstMilliseconds: Int64?
     package var steps: [StepOutline]
+    /// The description of the runbook.
+    package var description: String?
 
     package init(
         runbook: String,
@@ -128,6 +133,7 @@ package struct PlanOutline: Hashable, Sendable, Codable {
         case bestMilliseconds = "best_ms"
         case worstMilliseconds = "worst_ms"
         case steps = "steps"
+        case description = "description"
     }
 }
 

@@ -38,6 +38,10 @@ extension ManualRunOrder {
         let nodes = try order.selectedNodes(in: configuration.inventory)
         var source = order.runbookText(for: nodes, batch: order.batch)
         var plan = try Self.compile(source)
+        // So may the keys of its batch.
+        for case .run(let action) in plan.states.map(\.state.action) where action.batch.isComputed {
+            throw ControlFailure(.invalid, "write counts as 2 or 25%, and the pause as a duration such as 30s")
+        }
         let isMutating = plan.states.contains { $0.state.action.acting?.effect.isMutating ?? false }
         if isMutating {
             try Self.require(nodes, within: configuration.watch.touch.unattended, in: configuration.inventory)

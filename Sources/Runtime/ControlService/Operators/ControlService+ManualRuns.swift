@@ -198,6 +198,8 @@ extension PlanParameter.Kind {
         switch (self, value) {
         case (.string, .string), (.int, .int), (.bool, .bool), (.duration, .span): true
         case (.choice(let values), .string(let text)): values.contains(text)
+        case (.node, .string): true
+        case (.list, .strings(let all)), (.nodes, .strings(let all)): all.count <= ParameterText.listLimit
         default: false
         }
     }

@@ -33,12 +33,14 @@ extension ControlService {
         try principal.require(.read, on: name, in: .anyCluster)
         let copies = try self.copies(of: name)
         let plan = copies[0].plan
-        return RunbookDetail(
+        var detail = RunbookDetail(
             summary: self.entry(of: copies, for: principal),
             digest: plan.digest,
             source: copies[0].source,
             parameters: plan.parameters.map(ValueField.init)
         )
+        detail.description = plan.description
+        return detail
     }
 
     package func plan(
@@ -48,13 +50,15 @@ extension ControlService {
     ) async throws(ControlFailure) -> PlanOutline {
         let binding = try self.binding(toRead: runbook, options, as: principal)
         let preview = PlanPreview(of: binding)
-        return PlanOutline(
+        var outline = PlanOutline(
             runbook: runbook,
             digest: binding.plan.digest,
             bestMilliseconds: preview.shortest.count,
             worstMilliseconds: preview.worstMilliseconds,
             steps: preview.steps.map { StepOutline($0, in: binding.plan) }
         )
+        outline.description = binding.plan.description
+        return outline
     }
 
     /// Binds a runbook for a preview, if the caller may read it in each cluster that it selects from.
@@ -73,6 +77,9 @@ extension ControlService {
             requestedBy: principal.name
         )
         try principal.require(.read, on: runbook, inEach: configuration.clusterNames(of: binding))
+        if let problem = binding.plan.problem(withNodesIn: binding.parameters, binding.inventory) {
+            throw ControlFailure(.invalid, problem)
+        }
         return binding
     }
 

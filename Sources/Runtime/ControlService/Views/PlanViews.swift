@@ -43,6 +43,9 @@ extension ValueField {
             case .bool: ("bool", [])
             case .duration: ("duration", [])
             case .secret: ("secret", [])
+            case .list: ("list", [])
+            case .node: ("node", [])
+            case .nodes: ("nodes", [])
             case .choice(let values): ("enum", values)
             }
         self.init(
@@ -50,7 +53,7 @@ extension ValueField {
             type: type,
             values: values,
             expectation: parameter.kind.example,
-            defaultText: parameter.defaultValue?.text,
+            defaultText: parameter.defaultValue.map(ParameterText.text),
             description: parameter.description
         )
         self.isFixed = parameter.isFixed

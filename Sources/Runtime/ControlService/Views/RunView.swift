@@ -114,6 +114,7 @@ struct RunView: Sendable {
             problem: self.problem
         )
         detail.reason = self.reason
+        detail.description = self.machine.binding.plan.description
         detail.isAdHoc = self.machine.binding.plan.isAdHoc ? true : nil
         detail.causeEnded = self.causeEnded
         detail.pause = self.machine.pause.map {

@@ -52,7 +52,7 @@ extension ManualRun {
             runbook: self.binding.plan.runbook,
             by: self.binding.requestedBy,
             isAnyway: self.isAnyway,
-            locks: self.binding.plan.locks.map(\.name),
+            locks: self.binding.locks.map(\.name),
             parameters: self.binding.parameters,
             at: moment
         )

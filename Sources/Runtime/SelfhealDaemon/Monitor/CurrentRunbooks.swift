@@ -51,7 +51,10 @@ final class CurrentRunbooks: Sendable {
                     inventory: inventory,
                     requestedBy: Engine.daemonName
                 )
-                self.locks[runbook.plan.runbook] = runbook.plan.locks.isEmpty ? nil : binding.clusterLocks
+                // A computed name depends on the run, which then waits for its lock itself.
+                var fixed = binding
+                fixed.plan.locks.removeAll { $0.template != nil }
+                self.locks[runbook.plan.runbook] = fixed.plan.locks.isEmpty ? nil : fixed.clusterLocks
                 self.homes += RunClusters(of: binding).homes.filter { !self.homes.contains($0) }
             }
         }

@@ -82,8 +82,9 @@ extension RunBinding {
             let nodes = changes.flatMap { $0.targets?.candidates ?? [] }
             homes = isOpen ? RunClusters(of: self).homes : self.inventory.homes(of: nodes)
         }
+        let locks = self.locks
         return homes.flatMap { home in
-            self.plan.locks.map { PlanLock(name: MonitorScope.cluster(home).stored($0.name), wait: $0.wait) }
+            locks.map { PlanLock(name: MonitorScope.cluster(home).stored($0.name), wait: $0.wait) }
         }
     }
 }

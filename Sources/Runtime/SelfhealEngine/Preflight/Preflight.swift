@@ -38,8 +38,34 @@ package struct Preflight {
 
     /// The entries in runbook order.
     package var mismatches: [PreflightProblem] {
-        self.binding.plan.selections.flatMap(self.mismatches) + self.unknownClusters
+        // Other problems would only follow from a wrong node.
+        guard self.wrongNodes.isEmpty else {
+            return self.wrongNodes
+        }
+        return self.binding.plan.selections.filter { $0.parameter == nil }.flatMap(self.mismatches)
+            + self.unknownClusters
+            + self.unnamedLocks
             + self.preview.steps.flatMap(self.mismatches) + self.overridingCalls + self.unknownReportChannels
+    }
+
+    private var wrongNodes: [PreflightProblem] {
+        self.binding.plan.parameters.compactMap { parameter in
+            self.binding.parameters[parameter.name].flatMap { parameter.problem(with: $0, in: self.binding.inventory) }
+                .map {
+                    PreflightProblem(selection: parameter.selection?.name, message: $0, help: "name an available node")
+                }
+        }
+    }
+
+    /// Whether every parameter has a value, which is not so when a runbook is only checked.
+    private var hasAllValues: Bool {
+        self.binding.plan.parameters.allSatisfy { $0.kind == .secret || self.binding.parameters[$0.name] != nil }
+    }
+
+    private var unnamedLocks: [PreflightProblem] {
+        let help = "check the parameters and settings that the name uses"
+        return self.hasAllValues
+            ? self.binding.lockProblem.map { [PreflightProblem(message: $0, help: help)] } ?? [] : []
     }
 
     private var unknownReportChannels: [PreflightProblem] {
@@ -98,9 +124,29 @@ package struct Preflight {
             if !steps.isEmpty || !inventory.nodes.contains(where: { $0.roles.contains { $0 == otherMode } }) {
                 mismatches.append(mismatch)
             }
+        } else if mismatches.isEmpty, let labels = self.preview.unmatchedLabels(of: selection) {
+            mismatches.append(self.mismatch(of: selection, lacking: labels, among: inventory.nodes))
         }
         return mismatches
     }
+
+    private func mismatch(of selection: Selection, lacking labels: [String], among nodes: [Node]) -> PreflightProblem {
+        let keys = (selection.labels ?? []).map(\.name)
+        let known = Set(nodes.flatMap { node in keys.compactMap { key in node.labels[key].map { "\(key)=\($0)" } } })
+        let shown = known.sorted().prefix(Self.maxNamedLabels).joined(separator: ", ")
+        var mismatch = self.mismatch(
+            of: selection,
+            "'\(selection.name)' is empty: no node that it selects has \(labels.joined(separator: " and "))",
+            known.isEmpty ? "add 'labels' to its nodes in the configuration" : "available labels: \(shown)",
+            word: selection.labels?.first?.value.text ?? ""
+        )
+        mismatch.isWarning = !self.preview.steps.contains {
+            self.hasNoTarget($0) && $0.state.action.selection == selection.name
+        }
+        return mismatch
+    }
+
+    private static let maxNamedLabels = 20
 
     /// With one cluster a name is a datacenter, which may be empty like that of the key `datacenter`.
     private func clusterMismatch(of selection: Selection) -> PreflightProblem? {
@@ -155,7 +201,8 @@ package struct Preflight {
         let state = step.state
         var found: [Problem] = []
         // An empty selection has already been reported once for all steps.
-        if self.hasNoTarget(step), !self.binding.plan.selections.contains(where: { $0.name == state.action.selection })
+        if self.hasNoTarget(step),
+            !self.binding.plan.selections.contains(where: { $0.name == state.action.selection && $0.parameter == nil })
         {
             let help = "a step without targets is refused"
             found.append(Problem("'\(state.step)' has no target: the list is empty", help))

@@ -69,7 +69,9 @@ package struct ResolvedPlan: Sendable {
             return
         }
         for index in plan.triggers.indices
-        where (plan.triggers[index].parameters ?? []).contains(where: { $0.name == "isolated_for" }) {
+        where plan.triggers[index].computedHoldsFor == nil
+            && (plan.triggers[index].parameters ?? []).contains(where: { $0.name == "isolated_for" })
+        {
             plan.triggers[index].holdsFor = threshold
         }
     }
@@ -118,6 +120,6 @@ extension ConfiguredSecrets {
     /// The text to read as a value of this kind; a number, a duration or an enum is not a secret, whatever its name.
     fileprivate func text(_ text: String, as kind: PlanParameter.Kind) -> String {
         var used: [Secret<String>] = []
-        return kind == .string ? text : (try? self.reveal(text, used: &used)) ?? text
+        return kind == .string || kind == .list ? text : (try? self.reveal(text, used: &used)) ?? text
     }
 }
