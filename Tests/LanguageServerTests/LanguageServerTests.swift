@@ -104,6 +104,17 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `snippets go only to a client that supports them`(isSupported: Bool) throws {
+        var client = try Client()
+        let completion: JSON = ["completionItem": ["snippetSupport": .bool(isSupported)]]
+        _ = client.request("initialize", ["capabilities": ["textDocument": ["completion": completion]]])
+        _ = client.open("runbook: mend\nsteps:\n  - \n")
+        let items = client.request("textDocument/completion", Client.place(2, 4))["result"]?["items"]?.arrayValue ?? []
+        #expect(items.contains { $0["label"] == "ensure" })
+        #expect(items.contains { $0["insertTextFormat"] == 2 } == isSupported)
+    }
+
     static let text = """
         runbook: mend
         title: "é 🙂 日"

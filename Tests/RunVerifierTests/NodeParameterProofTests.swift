@@ -27,7 +27,8 @@ import Testing
         prover.parameters["width"] = .int(width)
         let verdict = try prover.report(on: plan).items.first { $0.text.contains("at most 1") }?.verdict
         let isViolated = if case .violated? = verdict { true } else { false }
-        #expect(isProved ? verdict == .holds : isViolated, "\(String(describing: verdict))")
+        let isHeld = if case .holds? = verdict { true } else { false }
+        #expect(isProved ? isHeld : isViolated, "\(String(describing: verdict))")
     }
 
     @Test func `labels single out members of a quorum, and add other nodes`() throws {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunVerifier
+import RunVocabulary
 import Testing
 
 /// Verifies runbooks with guards, branches and reports.
@@ -33,6 +34,9 @@ import Testing
     @Test func `a report to another channel does not count`() throws {
         let text = Self.runbook(guard: "has_quorum(ensemble)", reporting: "report_to: [log]")
         let report = try Prover(begin: ["ensemble": [.up, .down]]).report(on: text)
-        #expect(report.violated.count == 1 && report.violated.allSatisfy { $0.contains("oncall") }, "\(report.violated)")
+        #expect(
+            report.violated.count == 1 && report.violated.allSatisfy { $0.contains("oncall") },
+            "\(report.violated)"
+        )
     }
 }

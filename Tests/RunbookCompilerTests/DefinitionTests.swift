@@ -44,7 +44,7 @@ import Testing
             "finish: { outcome: failed, message: 'é ${{ up }}' }"
         )
         #expect(Self.places(runbook) == ["304 4:20"])
-        #expect(runbook.diagnostics.first?.notes.map(\.span.start.line) == [7])
+        #expect(runbook.diagnostics.first?.notes.map(\.span?.start.line) == [7])
     }
 
     @Test func `a mistake beside a name is reported where it is written`() {
@@ -68,7 +68,9 @@ import Testing
     }
 
     @Test func `an expansion that grows exponentially is refused`() {
-        let definitions = (1..<8).map { "d\($0): \(Array(repeating: "d\($0 + 1)", count: 20).joined(separator: " + "))" }
+        let definitions = (1..<8).map {
+            "d\($0): \(Array(repeating: "d\($0 + 1)", count: 20).joined(separator: " + "))"
+        }
         #expect(Self.checked(definitions + ["d8: size(all)"], "ensure: d1 > 0").diagnostics.map(\.code.number) == [275])
     }
 

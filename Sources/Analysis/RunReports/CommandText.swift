@@ -43,6 +43,14 @@ extension Action {
     }
 }
 
+extension Action.File {
+    /// The summary with the mode, and with the user if it is not the login user.
+    package func line(with setting: Action.Setting) -> String {
+        let details = [self.mode.map { "mode \($0)" }, setting.become.map { "as user \($0.user)" }].compactMap { $0 }
+        return self.summary + (details.isEmpty ? "" : "  (\(details.joined(separator: ", ")))")
+    }
+}
+
 extension Action.Setting {
     /// The user, directory, environment and input of a command, where they are not the defaults.
     package var details: [String] {

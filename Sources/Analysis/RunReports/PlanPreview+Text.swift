@@ -62,7 +62,9 @@ extension PlanPreview.Step {
                 "send    \(command.target?.text ?? "this machine"): \(command.command.line(with: command.setting))"
             )
         }
-        if case .run(let action) = self.state.action, case .script(let script, _) = action.command {
+        if case .run(let action) = self.state.action, case .script(let text, _) = action.command,
+            let script = action.file == nil ? text : self.content ?? action.input?.text
+        {
             let body = script.dropLast(script.hasSuffix("\n") ? 1 : 0)
             lines += body.split(separator: "\n", omittingEmptySubsequences: false).map { "        | \($0)" }
         }
@@ -106,6 +108,12 @@ extension PlanPreview.Step {
             lines.append("notify  \(action.channels.joined(separator: ", "))")
         }
         return lines
+    }
+
+    /// The content of a file, if it is the same on all targets.
+    private var content: String? {
+        let texts = Set((self.commands.map(\.setting) + self.possible.map(\.setting)).map(\.input?.value))
+        return texts.count == 1 ? texts.first ?? nil : nil
     }
 
     /// Describes the step's routes, except those to the next step.
@@ -152,6 +160,7 @@ extension PlanPreview.Step {
 
 extension Action.Command {
     package func line(with setting: Action.Setting) -> String {
-        self.headline + (setting.details.isEmpty ? "" : "  (\(setting.details.joined(separator: ", ")))")
+        setting.file?.line(with: setting) ?? self.headline
+            + (setting.details.isEmpty ? "" : "  (\(setting.details.joined(separator: ", ")))")
     }
 }

@@ -102,7 +102,7 @@ extension Plan {
                 if case .call = state.action {
                     waiting += [state.undo, state.cleanup].compactMap { $0 }
                 } else {
-                    waiting += state.regions
+                    waiting += state.regions.filter { self[$0].states.first?.action.file != .restore }
                 }
             }
         }

@@ -114,6 +114,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
     /// The places of the iterations and calls that are skipped whole.
     package var finished: [String] = []
     package var baselines: [Baseline] = []
+    /// The outputs of the calls that are skipped whole, by place and name, or `nil` if they have none.
+    package var outputs: [String: [String: Fact]]?
     /// The places of the steps whose cleanup has not succeeded.
     package var cleanups: [String] = []
     /// Whether a step is refused where the run would otherwise pause and ask.
@@ -128,6 +130,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         case commands = "commands"
         case finished = "finished"
         case baselines = "baselines"
+        case outputs = "outputs"
         case cleanups = "cleanups"
         case isUnattended = "isUnattended"
     }

@@ -34,6 +34,8 @@ extension LanguageServer {
     private mutating func initialize(_ parameters: JSON) -> JSON {
         let offered = parameters["capabilities"]?["general"]?["positionEncodings"]?.arrayValue ?? []
         self.encoding = offered.contains("utf-8") ? .utf8 : .utf16
+        let item = parameters["capabilities"]?["textDocument"]?["completion"]?["completionItem"]
+        self.offersSnippets = item?["snippetSupport"] == .bool(true)
         self.state = .ready
         return [
             "capabilities": [
@@ -82,7 +84,8 @@ extension LanguageServer {
 
     private func complete(_ parameters: JSON) throws(Failure) -> JSON {
         let (place, offset) = try self.cursor(parameters)
-        let (items, replaced) = place.document.completions(at: offset)
+        let (plain, replaced) = place.document.completions(at: offset)
+        let items = plain + (self.offersSnippets ? place.document.snippets(at: offset) : [])
         let range = place.positions.json(replaced)
         let list = items.prefix(Self.completionLimit).map { item in
             var members = [
@@ -91,6 +94,9 @@ extension LanguageServer {
                 JSONMember("filterText", .string(item.label)),
                 JSONMember("textEdit", ["range": range, "newText": .string(item.text)]),
             ]
+            if item.kind == .snippet {
+                members.append(JSONMember("insertTextFormat", .int(2)))
+            }
             if let detail = item.detail {
                 members.append(JSONMember("detail", .string(detail)))
             }
@@ -180,6 +186,8 @@ extension LanguageServer {
             case .parameter, .setting: 13
             case .selection: 18
             case .variable: 13
+            case .expression: 14
+            case nil: 3
             }
         return [
             "name": .string(outline.name.isEmpty ? "(no name)" : outline.name), "detail": .string(outline.detail),
@@ -218,6 +226,7 @@ extension Completion.Kind {
         case .variable: 6
         case .field: 5
         case .function: 3
+        case .snippet: 15
         }
     }
 }

@@ -60,6 +60,7 @@ package struct LanguageServer {
     let configuration: Configuration
     var state = State.fresh
     var encoding = TextPositions.Encoding.utf16
+    var offersSnippets = false
     var documents: [String: Open] = [:]
     /// The exit status, once the client has sent `exit`.
     package private(set) var exitStatus: Int32?

@@ -14,6 +14,13 @@ package struct CursorContext: Hashable, Sendable {
         case element
     }
 
+    package struct Element: Hashable, Sendable {
+        /// The line on which it begins.
+        package var line: Int
+        /// The keys read so far of its mapping, each with the rest of its line.
+        package var keys: [String: String]
+    }
+
     /// The path to the value being typed, or to the mapping that contains the key being typed.
     package var path: [Component] = []
     /// Whether a key may begin here.
@@ -22,8 +29,10 @@ package struct CursorContext: Hashable, Sendable {
     package var typed = ""
     /// The mapping's existing keys, each with the rest of its line.
     package var siblings: [String: String] = [:]
-    /// The steps around the cursor, the innermost last.
-    package var steps: [String] = []
+    /// The list elements around the cursor, one for each ``Component/element`` of the path.
+    package var elements: [Element] = []
+    /// Whether the cursor is inside brackets or braces.
+    package var isInFlow = false
     package var isComment = false
     /// Whether a list element would start here but has no dash yet.
     package var lacksDash = false
@@ -42,10 +51,10 @@ package struct CursorContext: Hashable, Sendable {
         self.typed = reader.typed
         self.isComment = reader.isComment
         self.lacksDash = reader.lacksDash
-        let inFlow = reader.flow?.steps ?? []
+        self.isInFlow = reader.flow != nil
         reader.readAfterCursor((cursor.line + 1...max(cursor.line + 1, file.lineCount)).lazy.map { file.line($0) })
         self.siblings = reader.siblings
-        self.steps = reader.levels.compactMap { $0.keys["id"] } + inFlow
+        self.elements = reader.elements
     }
 }
 
@@ -59,6 +68,8 @@ private struct ContextReader {
         var current: String?
         var keys: [String: String] = [:]
         var isFlow = false
+        /// For a list, the line of its last dash.
+        var line = 0
     }
 
     private(set) var levels: [Level] = []
@@ -71,6 +82,8 @@ private struct ContextReader {
     private var blockText = ""
     /// The state of an unclosed flow collection.
     private(set) var flow: FlowReader?
+    /// The number of the line being read.
+    private var line = 0
 
     /// The nesting limit, which protects against hostile files.
     private static let depthLimit = 128
@@ -81,6 +94,14 @@ private struct ContextReader {
         }
         path += self.flow?.path ?? []
         return path
+    }
+
+    var elements: [CursorContext.Element] {
+        let inBlock = self.levels.indices.filter { self.levels[$0].isSequence }.map { index in
+            let keys = index + 1 < self.levels.count ? self.levels[index + 1].keys : self.flow?.outerKeys ?? [:]
+            return CursorContext.Element(line: self.levels[index].line, keys: keys)
+        }
+        return inBlock + (self.flow?.keysOfElements ?? []).map { CursorContext.Element(line: self.line, keys: $0) }
     }
 
     var siblings: [String: String] {
@@ -125,6 +146,7 @@ private struct ContextReader {
 
     /// Scans one line, and returns whether it had any content.
     private mutating func consume(_ line: String, isLast: Bool) -> Bool {
+        self.line += 1
         if self.flow != nil {
             self.readFlow(line[...], isLast: isLast)
             return true
@@ -173,6 +195,7 @@ private struct ContextReader {
             } else {
                 self.levels.append(Level(column: column, isSequence: true))
             }
+            self.levels[self.levels.count - 1].line = self.line
             let spaces = rest.dropFirst().prefix { $0 == " " }.count
             column += 1 + spaces
             rest = rest.dropFirst(1 + spaces)

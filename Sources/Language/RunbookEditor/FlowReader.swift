@@ -30,9 +30,16 @@ struct FlowReader {
         self.mayBeKey ? self.levels.last?.keys ?? [:] : [:]
     }
 
-    /// The open steps that have an id, innermost last.
-    var steps: [String] {
-        self.levels.compactMap { $0.keys["id"] }
+    /// The keys read so far of the outermost collection.
+    var outerKeys: [String: String] {
+        self.levels.first?.keys ?? [:]
+    }
+
+    /// The keys read so far of the current element of each open list, innermost last.
+    var keysOfElements: [[String: String]] {
+        self.levels.indices.filter { self.levels[$0].isSequence }.map {
+            $0 + 1 < self.levels.count ? self.levels[$0 + 1].keys : [:]
+        }
     }
 
     var mayBeKey: Bool {

@@ -19,6 +19,8 @@ package struct Completion: Hashable, Sendable {
         case variable
         case field
         case function
+        /// A text with placeholders.
+        case snippet
     }
 
     package let label: String
@@ -53,7 +55,7 @@ extension RunbookDocument {
         return (self.values(rule, context), replaced)
     }
 
-    private func rule(at path: [CursorContext.Component]) -> ValueType? {
+    func rule(at path: [CursorContext.Component]) -> ValueType? {
         var rule = self.grammar.root
         for component in path {
             let next =
@@ -76,7 +78,15 @@ extension RunbookDocument {
         let verbs = Set(self.grammar.isNamed("step", rule) ? self.grammar.verbs : [])
         if let verb = present.first(where: verbs.contains) {
             excluded.formUnion(StepKeys.withoutEffect(beside: verb))
+        } else if !verbs.isEmpty, present.contains("steps") {
+            // Without a verb it is a group, unless it is a loop that has yet to get its `for_each`.
+            let own = self.grammar.group(in: rule).map { self.grammar.keys(of: $0).map(\.name) } ?? []
+            excluded.formUnion(self.grammar.keys(of: rule).map(\.name).filter { !own.contains($0) && $0 != "for_each" })
+        } else if !verbs.isEmpty, present.contains("then") {
+            excluded.formUnion(StepKeys.withoutEffect(beside: "if").union(verbs.subtracting(["if"])))
         }
+        let isGroup = present.contains("steps") && present.isDisjoint(with: verbs)
+        let group = isGroup ? self.grammar.group(in: rule) : nil
         let dash = context.lacksDash ? "- " : ""
         return self.grammar.keys(of: rule).filter { !present.contains($0.name) && !excluded.contains($0.name) }
             .map { key in
@@ -84,9 +94,9 @@ extension RunbookDocument {
                 return Completion(
                     label: key.name,
                     kind: verbs.contains(key.name) ? .verb : .key,
-                    documentation: key.description,
+                    documentation: (group.flatMap { self.grammar.key(key.name, of: $0) } ?? key).description,
                     text: dash + (isCollection ? "\(key.name):" : "\(key.name): "),
-                    rank: key.isRequired ? 0 : 1
+                    rank: key.isRequired || key.name == "then" && present.contains("if") ? 0 : 1
                 )
             }
     }
@@ -97,8 +107,10 @@ extension RunbookDocument {
         let references = self.grammar.references(of: rule)
         var items = self.grammar.words(of: rule).map { Completion(label: $0, kind: .word, text: $0, rank: 0) }
         if references.contains(.step) {
-            let here = context.steps.last
-            let beside = here.flatMap { self.lastIndex?.steps(beside: $0) }
+            let step = self.step(around: context)
+            let here = step?.keys["id"]
+            let beside = step.flatMap { self.lastIndex?.steps(beside: here, line: $0.line) }
+            items += self.routeWords(rule, context)
             items += self.named(.step, as: .step).filter { step in
                 step.label != here && beside?.contains(step.label) ?? true
             }
@@ -113,6 +125,26 @@ extension RunbookDocument {
             items += expression.contains("}}") ? [] : self.expression(String(expression), context)
         }
         return items
+    }
+
+    /// Returns the innermost step or group around the cursor.
+    private func step(around context: CursorContext) -> CursorContext.Element? {
+        let ends = context.path.indices.filter { context.path[$0] == .element }
+        return zip(ends, context.elements).reversed().first { end, _ in
+            self.rule(at: Array(context.path[...end])).map { self.grammar.isNamed("step", $0) } ?? false
+        }?.1
+    }
+
+    private func routeWords(_ rule: ValueType, _ context: CursorContext) -> [Completion] {
+        guard self.grammar.isRoute(rule) else {
+            return []
+        }
+        // The parser refuses `continue` where it would skip a guard, or all remaining steps.
+        let isUnknown = context.path.last == .key("if_unknown")
+        let mayContinue = self.step(around: context).map { !isUnknown || $0.keys["if"] != nil } ?? false
+        return RunbookGrammar.routeWords.filter { mayContinue || $0.word != "continue" }.map {
+            Completion(label: $0.word, kind: .word, documentation: $0.meaning, text: $0.word, rank: 0)
+        }
     }
 
     private func named(_ kind: RunbookIndex.Symbol.Kind, as completion: Completion.Kind) -> [Completion] {
@@ -147,15 +179,16 @@ extension RunbookDocument {
 
     /// Returns the scope position of an expression, whose key is the innermost one on its path.
     private func place(_ context: CursorContext) -> NameScopes.Place {
-        guard let step = context.steps.last else {
-            return .head
+        let keys = context.path.compactMap { if case .key(let key) = $0 { key } else { nil } }
+        guard let step = self.step(around: context) else {
+            return RunbookGrammar.place(ofSection: keys.first ?? "")
         }
-        for component in context.path.reversed() {
-            if case .key(let key) = component {
-                return .step(step, key: key)
-            }
+        let key = keys.last ?? ""
+        // A step that was typed after the last analysis has the scope of the one above it.
+        guard let id = step.keys["id"], self.lastIndex?.definition(of: .init(kind: .step, name: id)) != nil else {
+            return .line(step.line, key: key)
         }
-        return .step(step, key: "")
+        return .step(id, key: key)
     }
 
     private func members(

@@ -25,12 +25,16 @@ extension RunbookDocument {
             let text = (place.isChoice ? page(place.key.name) : nil) ?? place.key.description
             return Hover(text: text, span: place.span)
         }
-        if let hover = index.expression(at: offset).flatMap({ self.typeHover($0, at: offset) }) {
-            return hover
-        }
-        return index.mention(at: offset).flatMap { mention in
+        let mention = index.mention(at: offset)
+        let named = mention.flatMap { mention in
             self.description(of: mention.symbol, in: index).map { Hover(text: $0, span: mention.span) }
         }
+        let typed = index.expression(at: offset).flatMap { self.typeHover($0, at: offset) }
+        if let named, let typed, mention?.symbol.kind == .expression, typed.span == named.span {
+            return Hover(text: "\(named.text)\n\(typed.text)", span: named.span)
+        }
+        // A step of the same name takes precedence over a route's word.
+        return typed ?? named ?? index.routeWord(at: offset).map { Hover(text: $0.meaning, span: $0.span) }
     }
 
     private func typeHover(_ place: RunbookIndex.ExpressionPlace, at offset: Int) -> Hover? {

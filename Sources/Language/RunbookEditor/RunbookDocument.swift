@@ -157,7 +157,7 @@ extension RunbookDocument {
 
     package func rename(at offset: Int, to name: String) throws(RenameProblem) -> [TextEdit] {
         guard let index = self.index, let mention = index.mention(at: offset) else {
-            throw RenameProblem(message: "there is no step, parameter, selection or variable name here")
+            throw RenameProblem(message: "there is no step, parameter, selection, named expression or variable here")
         }
         guard index.definition(of: mention.symbol) != nil else {
             throw RenameProblem(message: "'\(mention.symbol.name)' is not defined in this file")

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KeyTables
+import RunbookCompiler
 
 /// Tells an editor which keys and values are valid at each place in a file, from the format's key tables.
 package struct RunbookGrammar: Sendable {
@@ -78,6 +79,27 @@ package struct RunbookGrammar: Sendable {
 
     package func isNamed(_ name: String, _ type: ValueType) -> Bool {
         type.alternatives.contains { ($0.name ?? $0.table?.name) == name }
+    }
+
+    /// Returns the type of a group, if the type is that of an element of a step list.
+    func group(in type: ValueType) -> ValueType? {
+        type.alternatives.first { $0.table?.name == "group" }
+    }
+
+    /// Whether a value may be one of the ``routeWords``.
+    func isRoute(_ type: ValueType) -> Bool {
+        self.isNamed("escalation", type) && self.references(of: type).contains(.step)
+    }
+
+    static let routeWords: [(word: String, meaning: String)] = [
+        ("escalate", "Ends the run as escalated, with the step's reason."),
+        ("fail", "Fails the run, so that 'on_failure' runs."),
+        ("continue", "Continues after the step or the group."),
+    ]
+
+    /// Returns the scope of the expressions under a top-level key, outside any step.
+    static func place(ofSection key: String) -> NameScopes.Place {
+        ["define", "outputs", "if_failed", "if_unknown"].contains(key) ? .end : .head
     }
 
     package func references(of type: ValueType) -> Set<Reference> {

@@ -18,6 +18,8 @@ package struct RunbookIndex: Sendable {
             case selection
             /// A loop or `set` variable.
             case variable
+            /// An entry of `define`.
+            case expression
         }
 
         package let kind: Kind
@@ -56,7 +58,8 @@ package struct RunbookIndex: Sendable {
     package struct Outline: Sendable {
         package let name: String
         package let detail: String
-        package let kind: Symbol.Kind
+        /// `nil` for a group or a branch.
+        package let kind: Symbol.Kind?
         package let span: SourceSpan
         package let nameSpan: SourceSpan
         package var children: [Outline] = []
@@ -68,20 +71,26 @@ package struct RunbookIndex: Sendable {
     package private(set) var outline: [Outline] = []
 
     /// The names in each list of steps.
-    private var stepLists: [[String]] = []
+    var stepLists: [[String]] = []
+    /// The index in ``stepLists`` of the step or group that begins on each line.
+    var listsByLine: [Int: Int] = [:]
+    /// The positions of `escalate`, `fail` and `continue` as routes.
+    private var routeWords: [(meaning: String, span: SourceSpan)] = []
 
-    private let grammar: RunbookGrammar
+    let grammar: RunbookGrammar
+    let verbs: Set<String>
     private var definitions: [Symbol: Int] = [:]
     /// The root names of expressions, which are resolved once all definitions are known.
     private var roots: [(name: String, span: SourceSpan)] = []
 
     package init(of root: YAMLNode, grammar: RunbookGrammar) {
         self.grammar = grammar
+        self.verbs = Set(grammar.verbs)
         self.walk(root, grammar.root, StepContext())
         let steps = self.stepOutlines(of: root)
         self.outline += steps
         for root in self.roots {
-            for kind in [Symbol.Kind.variable, .selection] {
+            for kind in [Symbol.Kind.expression, .variable, .selection] {
                 let symbol = Symbol(kind: kind, name: root.name)
                 if self.definitions[symbol] != nil {
                     self.mention(symbol, at: root.span)
@@ -99,8 +108,15 @@ package struct RunbookIndex: Sendable {
     }
 
     /// Returns the steps in the same list, which are the possible jump targets, or `nil` for an unknown step.
-    package func steps(beside name: String) -> [String]? {
-        self.stepLists.first { $0.contains(name) }
+    ///
+    /// A step without a known id is found by its first line.
+    package func steps(beside name: String?, line: Int) -> [String]? {
+        name.flatMap { name in self.stepLists.first { $0.contains(name) } }
+            ?? self.listsByLine[line].map { self.stepLists[$0] }
+    }
+
+    func routeWord(at offset: Int) -> (meaning: String, span: SourceSpan)? {
+        self.routeWords.first { $0.span.contains(utf8Offset: offset) }
     }
 
     /// The names of one kind, in the order of the file.
@@ -131,8 +147,18 @@ package struct RunbookIndex: Sendable {
 extension RunbookIndex {
     /// The context that is passed down the tree.
     private struct StepContext {
-        var step: String?
+        /// The innermost step or group.
+        var step: (id: String?, line: Int)?
+        /// The top-level key, and the innermost one.
+        var section: String?
         var key = ""
+
+        var place: NameScopes.Place {
+            guard let step = self.step else {
+                return RunbookGrammar.place(ofSection: self.section ?? "")
+            }
+            return step.id.map { .step($0, key: self.key) } ?? .line(step.line, key: self.key)
+        }
     }
 
     private mutating func walk(_ node: YAMLNode, _ rule: ValueType, _ around: StepContext) {
@@ -150,10 +176,14 @@ extension RunbookIndex {
                 self.walk(element, inner, around)
             }
         case .mapping(let pairs):
-            var around = around
-            if self.grammar.isNamed("step", rule), let name = node["id"]?.scalar {
-                around.step = name.text
-                self.define(.step, name, whole: node.span)
+            var (around, rule) = (around, rule)
+            if self.grammar.isNamed("step", rule) {
+                around.step = (node["id"]?.scalar?.text, node.span.start.line)
+                if let name = node["id"]?.scalar {
+                    self.define(.step, name, whole: node.span)
+                } else if self.isGroup(node) {
+                    rule = self.grammar.group(in: rule) ?? rule
+                }
             }
             for pair in pairs {
                 self.walk(pair, rule, around)
@@ -166,7 +196,7 @@ extension RunbookIndex {
             return
         }
         var around = around
-        around.key = pair.key.text
+        (around.section, around.key) = (around.section ?? pair.key.text, pair.key.text)
         if let key = self.grammar.key(pair.key.text, of: rule) {
             let isChoice = self.grammar.choices(in: rule).contains(key.name)
             self.keys.append(KeyPlace(key: key, span: pair.key.span, isChoice: isChoice))
@@ -176,6 +206,8 @@ extension RunbookIndex {
             self.define(.setting, pair.key, whole: pair.span)
         } else if self.grammar.isNamed("selection", value) {
             self.define(.selection, pair.key, whole: pair.span)
+        } else if around.section == "define" {
+            self.define(.expression, pair.key, whole: pair.span)
         } else if self.grammar.isNamed("set", rule) {
             self.define(.variable, pair.key, whole: pair.span)
         }
@@ -203,7 +235,10 @@ extension RunbookIndex {
         guard !references.isEmpty, !scalar.text.isEmpty else {
             return
         }
-        let place: NameScopes.Place = around.step.map { .step($0, key: around.key) } ?? .head
+        let place = around.place
+        if self.grammar.isRoute(rule), let route = RunbookGrammar.routeWords.first(where: { $0.word == scalar.text }) {
+            self.routeWords.append((route.meaning, scalar.span))
+        }
         if references.contains(.step) {
             let span = scalar.span(ofUTF8Range: 0..<scalar.text.utf8.count)
             self.mention(Symbol(kind: .step, name: scalar.text), at: span)
@@ -247,72 +282,6 @@ extension RunbookIndex {
                 self.roots.append((reference.root, place.span(of: reference.rootRange)))
             }
         }
-    }
-
-    // MARK: Outline
-
-    private mutating func stepOutlines(of root: YAMLNode) -> [Outline] {
-        var found: [Outline] = []
-        let lists = [("parameters", Symbol.Kind.parameter), ("settings", .setting), ("targets", .selection)]
-        for (key, kind) in lists {
-            for pair in root[key]?.mapping ?? [] {
-                found.append(
-                    Outline(name: pair.key.text, detail: key, kind: kind, span: pair.span, nameSpan: pair.key.span)
-                )
-            }
-        }
-        // With 'undo', the steps of 'on_failure' are one level deeper.
-        for list in [root["steps"], root["on_failure"], root["finally"], root["on_failure"]?["steps"]] {
-            let steps = self.steps(list)
-            self.keepLists(of: steps)
-            found += steps
-        }
-        return found
-    }
-
-    private mutating func keepLists(of steps: [Outline]) {
-        self.stepLists.append(steps.map(\.name))
-        for step in steps where !step.children.isEmpty {
-            self.keepLists(of: step.children)
-        }
-    }
-
-    private func steps(_ node: YAMLNode?) -> [Outline] {
-        let verbs = node?.sequence?.first.map { _ in self.verbs } ?? []
-        return (node?.sequence ?? []).compactMap { step in
-            guard step.alias == nil, let name = step["id"]?.scalar else {
-                return nil
-            }
-            let verb = step.mapping?.first { verbs.contains($0.key.text) }?.key.text ?? ""
-            return Outline(
-                name: name.text,
-                detail: step["title"]?.scalar.map { "\(verb): \($0.text)" } ?? verb,
-                kind: .step,
-                span: step.span,
-                nameSpan: name.span,
-                children: self.steps(step["steps"]) + self.branches(step["parallel"]?["branches"])
-            )
-        }
-    }
-
-    private func branches(_ node: YAMLNode?) -> [Outline] {
-        guard node?.alias == nil else {
-            return []
-        }
-        return (node?.mapping ?? []).map { pair in
-            Outline(
-                name: pair.key.text,
-                detail: "branch",
-                kind: .step,
-                span: pair.span,
-                nameSpan: pair.key.span,
-                children: self.steps(pair.value)
-            )
-        }
-    }
-
-    private var verbs: Set<String> {
-        Set(self.grammar.verbs)
     }
 }
 

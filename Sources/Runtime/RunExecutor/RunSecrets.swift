@@ -54,6 +54,7 @@ package struct RunSecrets: Sendable {
         act.holdsSecrets = act.holdsSecrets || self.canSendSecrets
         act.setting.environment = try act.setting.environment.map(self.reveal(variable:))
         act.setting.input = try act.setting.input.map(self.reveal(variable:))
+        act.setting.environment += act.fileVariables
         act.setting.directory = try act.setting.directory.map(self.reveal(text:))
         switch act.command {
         case .arguments(let words): act.command = .arguments(try words.map(self.reveal(text:)))

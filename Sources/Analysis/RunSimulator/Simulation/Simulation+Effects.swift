@@ -62,6 +62,7 @@ extension Simulation {
         var performance = self.clusterState.send(act)
         if performance.report.standardOutput.isEmpty, case .exited = performance.report.ending,
             let text = self.scriptedOutput(of: self.machine?.state(ofRunning: act.step))
+                ?? act.setting.file.map({ _ in FileOperation.changedText })
         {
             performance.report.standardOutput = text
             performance.assumedFields.subtract(["stdout", "body", "json", "outputs"])
@@ -220,7 +221,7 @@ extension Simulation {
         switch verb {
         // These verbs produce their own timeline lines.
         case "choose", "if", "ensure", "notify", "finish", "set": break
-        case "run" where title == nil: break
+        case "run" where title == nil, "file" where title == nil: break
         case "wait" where title == nil: self.note(.step, step: key, self.awaited(at: key))
         case "probe" where title == nil: self.note(.step, step: key, "probes")
         case "pause" where title == nil: self.note(.step, step: key, "pauses")

@@ -36,10 +36,17 @@ struct BoundaryValues: Sendable {
     private var fields: Set<String> = []
     /// The fields in `has(…)`.
     private var testedFields: Set<String> = []
+    /// The outputs that calls return, and those that other steps read from a text, each as `STEP.NAME`.
+    private var returned: Set<String> = []
+    private var parsed: Set<String> = []
 
     init(_ binding: RunBinding) {
         self.name(binding.parameters, binding.plan.settings)
         let states = binding.plan.states.map(\.state)
+        for state in states {
+            self.returned.formUnion(state.action.callOutputs?.declared.map { "\(state.step).\($0.name)" } ?? [])
+            self.parsed.formUnion(state.outputs?.map { "\(state.step).\($0.name)" } ?? [])
+        }
         // Make two passes, because in a loop a variable may be read before the step that sets it.
         for state in states + states {
             self.recordDefinitions(by: state.action)
@@ -169,10 +176,20 @@ struct BoundaryValues: Sendable {
         if case .global("steps") = operand.kind {
             return Term()
         }
+        // The output of a call stands for its expression, which a `set` step of the same plan has named.
+        var computed: Term?
+        if case .select(let outputs) = operand.kind, outputs.field == "outputs",
+            case .select(let step) = outputs.operand.kind, self.returned.contains("\(step.field).\(field)")
+        {
+            computed = self.named[field] ?? Term()
+            guard self.parsed.contains("\(step.field).\(field)") else {
+                return computed ?? Term()
+            }
+        }
         var term = self.term(operand, locals)
         term.fields.insert(field)
         self.fields.insert(field)
-        return term
+        return computed.map { Term(joining: [term, $0]) } ?? term
     }
 }
 

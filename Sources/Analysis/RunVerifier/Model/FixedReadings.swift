@@ -54,6 +54,7 @@ struct FixedReadings {
         self.boundaryValues = BoundaryValues(binding)
         self.declared = DeclaredCandidates(self.boundaryValues, nodes: inventory.nodes)
         self.names = Set(plan.states.flatMap { Self.deciding(in: $0.state) { _ in true } }.flatMap(\.cel.freeNames))
+            .union(plan.states.flatMap { $0.state.action.callOutputs?.declared.map(\.name) ?? [] })
         let sites = Dictionary(grouping: inventory.nodes.filter { $0.has(.kafkaBroker) }, by: \.datacenter)
         self.partitions = sites.values.map(\.count).max() ?? 0
     }

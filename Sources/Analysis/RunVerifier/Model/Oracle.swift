@@ -59,6 +59,10 @@ struct Oracle: Sendable {
     /// Returns the indices of the texts to try for a step, of which the first is the empty text.
     func textIndices(for state: @autoclosure () -> PlanState?) -> [Int] {
         let own = self.outputTexts.isEmpty ? nil : state()?.outputs.flatMap { self.outputTexts[$0] }
+        // A file step always reports whether the file has changed: by default that it has, and here that it has not.
+        if let own, state()?.action.file != nil {
+            return [0, own.lowerBound]
+        }
         return Array(self.commonTexts.indices) + (own ?? 0..<0)
     }
 

@@ -65,6 +65,9 @@ struct EventMaker: Sendable {
             preconditionFailure("only acts end")
         }
         let report = ending.report(on: act)
+        if text == 0, act.setting.file != nil, report.ending == .exited(status: 0) {
+            return CommandReport(report.ending, standardOutput: FileOperation.changedText)
+        }
         return text == 0 ? report : CommandReport(report.ending, standardOutput: self.oracle.texts[text])
     }
 

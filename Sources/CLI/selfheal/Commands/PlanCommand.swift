@@ -194,7 +194,9 @@ extension Action.Command {
     fileprivate func json(with setting: Action.Setting) -> [JSONMember] {
         let environment = setting.environment.map { JSONMember($0.name, .string($0.value)) }
         return [
-            JSONMember("command", .string(self.text)), setting.become.map { JSONMember("become", .string($0.user)) },
+            JSONMember("command", .string(setting.file?.summary ?? self.text)),
+            setting.become.map { JSONMember("become", .string($0.user)) },
+            setting.file?.mode.map { JSONMember("mode", .string($0)) },
             setting.directory.map { JSONMember("cwd", .string($0)) },
             environment.isEmpty ? nil : JSONMember("env", .object(environment)),
             setting.input.map { JSONMember("stdin", .string($0.value)) },

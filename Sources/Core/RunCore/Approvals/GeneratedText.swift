@@ -14,7 +14,7 @@ struct GeneratedText {
     private(set) var variables: Set<String> = []
     /// The parameters of called runbooks that can hold one.
     private var parameters: Set<String> = []
-    /// The loops whose `items` can hold one.
+    /// The loops whose `items`, and the calls whose `outputs`, can hold one.
     private var loops: Set<String> = []
     /// The steps, variables, parameters and loops that can hold results of commands or requests.
     private var resultHolders: Set<String> = []
@@ -45,6 +45,9 @@ struct GeneratedText {
             self.assign(loop.elements, to: state.step.text, in: \.loops)
         case .call(let call):
             for argument in call.arguments { self.assign(argument.value, to: argument.name, in: \.parameters) }
+            if call.outputs?.declared.contains(where: { self.variables.contains($0.name) }) ?? false {
+                self.loops.insert(state.step.text)
+            }
         case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .parallel, .pause, .finish: break
         }
     }

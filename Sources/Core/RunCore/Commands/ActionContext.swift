@@ -16,6 +16,8 @@ extension Action {
         ///
         /// The variable's name is unused.
         package var input: Variable?
+        /// Set if the command belongs to a `file` step.
+        package var file: File?
 
         package init(
             become: Become? = nil,
@@ -76,7 +78,13 @@ extension ActionRendering {
         }
         if let template = action.input {
             guard let input = context.variable("stdin", template, with: extra) else {
-                return .refused(context.undetermined("the standard input", in: [template], with: extra))
+                return .refused(
+                    context.undetermined(
+                        action.file == nil ? "the standard input" : "the content",
+                        in: [template],
+                        with: extra
+                    )
+                )
             }
             setting.input = input
         }

@@ -70,12 +70,21 @@ package enum ActionRendering {
             for template in templates {
                 guard let variable = context.variable(template.name, template.value, with: extra) else {
                     return .refused(
-                        context.undetermined("the value of '\(template.name)'", in: [template.value], with: extra)
+                        context.undetermined(
+                            action.file == nil ? "the value of '\(template.name)'" : "the path",
+                            in: [template.value],
+                            with: extra
+                        )
                     )
                 }
                 environment.append(variable)
             }
-            return .command(.script(text: text, environment: environment), summary: "script")
+            let command = Action.Command.script(text: text, environment: environment)
+            let file = Action.File(action.file, command)
+            if let path = file?.path, let problem = FileOperation.problem(withPath: path) {
+                return .refused("the path '\(String(path.prefix(200)).printable)' \(problem)")
+            }
+            return .command(command, summary: file?.summary ?? "script")
         }
     }
 }

@@ -80,6 +80,7 @@ extension Action {
         switch self.command {
         case .arguments(let words): return words.map(ShellWords.quote).joined(separator: " ") + place
         case .request: return self.summary + place
+        case .script where self.setting.file != nil: return self.summary + place
         case .script(let text, let environment):
             let variables = environment.map { "\($0.name)=\(ShellWords.quote($0.value))" }.joined(separator: " ")
             return

@@ -336,7 +336,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             let setting: Action.Setting
             switch ActionRendering.setting(of: step.planned.state.action, on: self.target, context) {
             case .refused(let reason): return .refused(reason)
-            case .setting(let known): setting = known
+            case .setting(let known): setting = known.withFile(of: step, command, on: self.target, context)
             }
             let attempt = self.attempt + 1
             return .action(

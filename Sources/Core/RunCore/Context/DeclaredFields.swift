@@ -20,6 +20,10 @@ enum DeclaredFields {
         if state.outputs != nil {
             return [.init(self.outputs, self.outputs(of: state.step, completion))]
         }
+        if state.action.callOutputs != nil {
+            let values = completion?.outcome == .succeeded ? completion?.outputs?.value : nil
+            return [.init(self.outputs, values ?? .unknown(CELUnknown("the call '\(state.step)' has not succeeded")))]
+        }
         if case .confirm(let action) = state.action, action.inputs != nil {
             return [self.inputs(of: completion, else: "'\(state.step)' was not confirmed")]
         }

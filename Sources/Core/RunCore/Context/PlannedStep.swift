@@ -43,7 +43,7 @@ final class PlannedStep: Hashable, Sendable {
         self.isMutating = state.action.effect?.isMutating ?? false
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
-        self.hasDeclaredFields = state.action.gate != nil || state.outputs != nil
+        self.hasDeclaredFields = state.action.gate != nil || state.outputs != nil || state.action.callOutputs != nil
         if case .choose(let action) = state.action {
             self.choices = action.branches.map(\.reason)
         } else {
@@ -92,6 +92,8 @@ final class SharedBinding: Hashable, Sendable {
     ///
     /// It grows with `max_output`, so that expressions can read what the run keeps.
     let costLimit: Int
+    /// Whether a called runbook returns nodes.
+    let hasNodeOutputs: Bool
 
     init(_ binding: RunBinding) {
         self.binding = binding
@@ -101,6 +103,9 @@ final class SharedBinding: Hashable, Sendable {
             }
         }
         self.costLimit = 1_000_000 + (self.steps.joined().compactMap(\.state.maxOutput).max() ?? 0)
+        self.hasNodeOutputs = self.steps.joined().contains { step in
+            step.state.action.callOutputs?.declared.contains { $0.kind == .node || $0.kind == .nodes } ?? false
+        }
         let nodes = binding.inventory.nodes
         self.nodeNames = nodes.map(\.name)
         self.unobservedNodes = nodes.indices.map { NodeValue.value(ofNodeAt: $0, in: nodes, seen: nil) }

@@ -31,7 +31,7 @@ extension RunContext {
         case "parameters":
             return .record(CELRecord("parameters", fields: self.parameters.map { .init($0.key, $0.value) }))
         case "steps":
-            return .record(CELRecord("steps", source: StepFields(self.scopes, self.pinned)))
+            return .record(CELRecord("steps", source: StepFields(of: self)))
         case "settings":
             return .record(CELRecord("settings", fields: self.settings.map { .init($0.name, $0.value.value) }))
         case "run":
@@ -113,7 +113,7 @@ extension RunContext {
                 guard let value else {
                     break
                 }
-                return value.value(behind: path.fields[2...])
+                return self.refreshed(value, asField: path.fields[1]).value(behind: path.fields[2...])
             case "cluster" where path.fields[0] == "id":
                 return CELValue.string(self.inventory.clusterID).value(behind: path.fields[1...])
             case "cluster" where path.fields[0] == "name":

@@ -322,8 +322,8 @@ struct RunContext: Hashable, Sendable {
     private func nodes(for expression: Expression, where isMeant: (Int) -> Bool) -> [NodeName] {
         var places: [Int] = []
         for name in expression.reads {
-            if let entry = self.variable(name) {
-                NodeValue.eachNode(in: entry.value) { node in
+            if let value = self.variable(name)?.value ?? self.output(at: name) {
+                NodeValue.eachNode(in: value) { node in
                     if let place = NodeValue.place(of: node, in: self), isMeant(place) {
                         places.append(place)
                     }

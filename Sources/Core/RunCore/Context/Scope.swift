@@ -147,9 +147,13 @@ final class StepFields: CELFieldSource {
     private let scopes: [Scope]
     private let pinned: SharedBinding
 
-    init(_ scopes: [Scope], _ pinned: SharedBinding) {
-        self.scopes = scopes
-        self.pinned = pinned
+    /// The source of the facts of the nodes that calls have returned, if any can.
+    private let context: RunContext?
+
+    init(of context: RunContext) {
+        self.scopes = context.scopes
+        self.pinned = context.pinned
+        self.context = context.pinned.hasNodeOutputs ? context : nil
     }
 
     var names: [String] {
@@ -160,7 +164,11 @@ final class StepFields: CELFieldSource {
         let name = StepName(field)
         for scope in self.scopes.reversed() {
             if let record = scope.record(of: name) {
-                return record.value
+                guard let context = self.context, case .record(let step) = record.value else {
+                    return record.value
+                }
+                let fields = step.fields.map { CELRecord.Field($0.name, context.refreshed($0.value, asField: $0.name)) }
+                return .record(CELRecord(step.typeName, fields: fields))
             }
             // A called runbook cannot see its caller's scopes.
             if scope.frame != nil {

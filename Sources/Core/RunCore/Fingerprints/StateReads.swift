@@ -26,7 +26,9 @@ struct StepParts: OptionSet, Hashable, Sendable {
         switch name {
         case "succeeded": self = .succeeded
         case "outcome": self = .outcome
-        case "results", "result", DeclaredFields.outputs: self = .results
+        case "results", "result": self = .results
+        // The outputs of a call are among its declared fields.
+        case DeclaredFields.outputs: self = [.results, .approval]
         case DeclaredFields.inputs, DeclaredFields.approvedBy: self = .approval
         case "items": self = .items
         case "branches": self = .branches
@@ -57,6 +59,7 @@ struct StateReads: Equatable {
         self.states = [id]
         for expression in [state.when].compactMap({ $0 }) + state.preparedExpressions {
             self.add(expression.cel)
+            self.roots.formUnion(expression.reads)
         }
         self.add(state.action.entryTemplates)
     }
@@ -66,6 +69,7 @@ struct StateReads: Equatable {
         self.states = [id]
         for expression in [state.require].compactMap({ $0 }) + state.action.workExpressions {
             self.add(expression.cel)
+            self.roots.formUnion(expression.reads)
         }
         self.add(state.action.workTemplates)
     }

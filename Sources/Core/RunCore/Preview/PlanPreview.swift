@@ -294,7 +294,7 @@ package struct PlanPreview: Sendable {
             main.worst = self.cut(main.worst, of: state, at: deadline, known)
         }
         let inside = self.cleanupTime
-        let rest = [call.regions.onFailure, call.regions.finally].compactMap { $0 }
+        let rest = [call.regions.onFailure, call.regions.finally, call.outputs?.region].compactMap { $0 }
             .reduce(call.regions.reportingTime) { $0 + self.add($1, depth: depth + 1).worst }
         self.cleanupTime = inside + rest
         return (main.best, main.worst + rest)

@@ -76,12 +76,13 @@ struct PreviewRendering {
         case .command(let words): command = .arguments(words.map { self.text(of: $0, on: target) })
         case .script(let text, let environment): command = .script(text: text, environment: environment.map(variable))
         }
-        let setting = Action.Setting(
+        var setting = Action.Setting(
             become: ActionRendering.become(run, on: target, self.context),
             environment: (run.environment ?? []).map(variable),
             directory: run.directory.map { self.text(of: $0, on: target) },
             input: run.input.map { variable(NamedTemplate(name: "stdin", value: $0)) }
         )
+        setting.file = Action.File(run.file, command)
         return PlanPreview.CommandPreview(target: target, command: command, setting: setting)
     }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
@@ -106,6 +107,7 @@ package struct RetryPlan: Sendable {
         self.laterChanges = own.filter { $0.role == .failureHandling && !isSkippedWhole($0) }.map(\.command)
         self.work.finished = finished.sorted()
         self.keep(except: isSkippedWhole)
+        self.keepOutputs()
     }
 
     /// Returns the last entry of each command, followed by the commands of still earlier runs that this run did not reach.
@@ -200,6 +202,19 @@ package struct RetryPlan: Sendable {
         }
         self.resend("it did not succeed") { !$0.hasCompleted && !isSkippedWhole($0) }
         self.kept.removeAll { !$0.hasCompleted }
+    }
+
+    /// Fills in the outputs of the calls that are skipped whole.
+    private mutating func keepOutputs() {
+        var bytes = 0
+        let outputs = self.work.finished.compactMap { place -> (String, [String: Fact])? in
+            guard let facts = self.log.outputs[place] else {
+                return nil
+            }
+            bytes += facts.values.reduce(0) { $0 + $1.value.text.utf8.count }
+            return bytes > Self.outputLimit ? nil : (place, facts)
+        }
+        self.work.outputs = outputs.isEmpty ? nil : Dictionary(outputs) { $1 }
     }
 
     /// Fills in the commands, and the readings that preceded them and that a check compares with.

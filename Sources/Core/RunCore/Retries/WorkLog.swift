@@ -64,6 +64,8 @@ struct WorkLog: Hashable, Sendable {
     private(set) var inheritedCleanups: [String]
     /// The nodes that the earlier run stopped, and that this one has seen running.
     var seenRunning: Set<NodeName?> = []
+    /// The outputs of the calls that have completed or were skipped whole, by place and name.
+    var outputs: [String: [String: Fact]]
     private var time = 0
     private var earlierCommands: [Lane: Int] = [:]
     private let earlierFinished: Set<String>
@@ -73,6 +75,7 @@ struct WorkLog: Hashable, Sendable {
 
     init(after earlier: EarlierWork?) {
         self.earlier = earlier
+        self.outputs = earlier?.outputs ?? [:]
         self.inheritedCleanups = earlier?.cleanups ?? []
         self.earlierFinished = Set(earlier?.finished ?? [])
         for (index, command) in (earlier?.commands ?? []).enumerated() {

@@ -9,7 +9,7 @@ import RunVocabulary
 ///
 /// The called runbook sees only its own parameters, settings and selections. Its `on_failure` and `finally` run as in a
 /// separate run, and its `finish` ends only the call. Once it has failed, only an operator can stop it, because a
-/// partial undo is worse than a late one.
+/// partial undo is worse than a late one. If it ends well, one more step computes its outputs from fresh facts.
 struct CallMachine: Hashable, Sendable {
     /// The nested machine, which may itself contain call machines.
     private enum Inside: Hashable, Sendable {
@@ -22,6 +22,8 @@ struct CallMachine: Hashable, Sendable {
     /// The values of `run.reason` and `run.step` inside the call, isolated from the caller and from parallel calls.
     private var reason = ""
     private var failedStep = ""
+    /// The result of the runbook, while its outputs are computed.
+    private var ended: StepCompletion?
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
         guard case .call(let action) = step.planned.state.action else {
@@ -30,6 +32,8 @@ struct CallMachine: Hashable, Sendable {
         guard !context.skipsFinished(step.key, body: action.regions.main) else {
             var completion = StepCompletion(.succeeded)
             completion.runOutcome = .succeeded
+            let kept = context.work.flatMap { $0.value.outputs[$0.value.place(of: step.key)] } ?? [:]
+            completion.outputs = action.outputs.map { CopyOnWriteBox($0.record(of: kept, step.key.stepName, context)) }
             return completion
         }
         let frame = Frame(of: action, in: context) { [context] in context.evaluate($0) }
@@ -38,7 +42,7 @@ struct CallMachine: Hashable, Sendable {
         }
         let runbook = RunbookMachine(action.regions, prefix: "\(step.key)/", frame: frame, startedAt: context.now)
         self.inside = .runbook(CopyOnWriteBox(runbook))
-        return self.move(&context) { $0.begin(&$1) }
+        return self.move(step, &context) { $0.begin(&$1) }
     }
 
     mutating func handle(
@@ -46,11 +50,11 @@ struct CallMachine: Hashable, Sendable {
         _ step: StepMachine,
         _ context: inout RunContext
     ) -> StepCompletion? {
-        self.move(&context) { $0.handle(event, &$1) }
+        self.move(step, &context) { $0.handle(event, &$1) }
     }
 
     mutating func resume(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
-        self.move(&context) { $0.resume(&$1) }
+        self.move(step, &context) { $0.resume(&$1) }
     }
 
     mutating func stop(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
@@ -58,7 +62,7 @@ struct CallMachine: Hashable, Sendable {
             return nil
         }
         self.takeReason(context)
-        return self.move(&context) { $0.cancel(because: nil, &$1) }
+        return self.move(step, &context) { $0.cancel(because: nil, &$1) }
     }
 
     private var isFailing: Bool {
@@ -93,6 +97,7 @@ struct CallMachine: Hashable, Sendable {
     }
 
     private mutating func move(
+        _ step: StepMachine,
         _ context: inout RunContext,
         _ body: (inout RunbookMachine, inout RunContext) -> RunbookMachine.Ending?
     ) -> StepCompletion? {
@@ -104,7 +109,31 @@ struct CallMachine: Hashable, Sendable {
         let ending = body(&runbook.value, &context)
         self.swapReasons(&context)
         self.inside = .runbook(runbook)
-        return ending.map { self.completion($0, &context) }
+        guard let ending else {
+            return nil
+        }
+        let outputs = step.planned.state.action.callOutputs
+        if var completion = self.ended, let outputs {
+            guard ending.outcome == .succeeded else {
+                completion.outcome = .cancelled
+                return completion
+            }
+            let facts = outputs.facts(in: runbook.value.outer, of: step.key.stepName)
+            if let place = context.work?.value.place(of: step.key) {
+                context.work?.value.outputs[place] = facts
+            }
+            completion.outputs = CopyOnWriteBox(outputs.record(of: facts, step.key.stepName, context))
+            return completion
+        }
+        let completion = self.completion(ending, &context)
+        guard let outputs, completion.outcome == .succeeded, !step.isStopping else {
+            return completion
+        }
+        self.ended = completion
+        self.inside = .runbook(
+            CopyOnWriteBox(RunbookMachine(outputs: outputs.region, of: runbook.value, at: context.now))
+        )
+        return self.move(step, &context) { $0.begin(&$1) }
     }
 
     /// Swaps the caller's and the callee's reason and failed step.
@@ -202,6 +231,9 @@ extension CallMachine {
 
     func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance, _ context: RunContext) {
         fingerprint.mix(self.isStopping)
+        if let outcome = self.ended?.runOutcome {
+            fingerprint.mix(outcome.rawValue)
+        }
         if view.readsReason {
             fingerprint.mix(self.reason)
             fingerprint.mix(self.failedStep)

@@ -48,7 +48,7 @@ struct RunbookMachine: Hashable, Sendable {
     /// The scope around all its steps.
     ///
     /// After the main list, it includes that list's results.
-    private var outer: Scope
+    private(set) var outer: Scope
     /// The start of its deadline, which a pause moves forward.
     private var startedAt: Instant
     private var stage: Stage = .ready
@@ -69,6 +69,12 @@ struct RunbookMachine: Hashable, Sendable {
         self.prefix = prefix
         self.outer = Scope(frame: frame)
         self.startedAt = startedAt
+    }
+
+    /// Creates the machine that computes the outputs of a called runbook that has ended.
+    init(outputs region: RegionID, of ended: Self, at now: Instant) {
+        self.init(RunbookRegions(main: region), prefix: ended.prefix, startedAt: now)
+        self.outer = ended.outer
     }
 
     // MARK: Input

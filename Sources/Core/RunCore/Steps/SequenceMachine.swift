@@ -384,6 +384,8 @@ struct StepCompletion: Hashable, Sendable {
     var approval: CopyOnWriteBox<Approval>?
     /// The outcome of the called runbook.
     var runOutcome: RunOutcome?
+    /// The outputs of the called runbook.
+    var outputs: CopyOnWriteBox<CELValue>?
     /// The destination that `choose` selected, which overrides the state's routes.
     var next: Destination?
     var finish: Finish?

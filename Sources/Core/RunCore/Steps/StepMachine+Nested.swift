@@ -43,7 +43,9 @@ extension StepMachine {
             self.phase = .over
             let completion = self.move(&call.value, move, &context)
             self.phase = .calling(call)
-            if completion?.runOutcome == .succeeded {
+            // A retry can skip the call only if it has the call's outputs.
+            let lacksOutputs = completion?.outputs == nil && self.planned.state.action.callOutputs != nil
+            if completion?.runOutcome == .succeeded, !lacksOutputs {
                 context.work?.value.finish(self.key)
             }
             return self.adjusted(completion)

@@ -9,7 +9,7 @@ package import CELExpressions
 package struct Expression: Hashable, Sendable {
     package let cel: CELExpression
     package let place: Place
-    /// The selections whose facts it reads, sorted by name.
+    /// The selections, variables and outputs of calls whose facts it reads, sorted by name.
     ///
     /// Those facts must be fresh before it is evaluated.
     package let reads: [String]

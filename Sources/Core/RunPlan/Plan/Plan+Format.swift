@@ -22,6 +22,9 @@ extension PlanState {
         if self.cleanup != nil || self.asks != nil || self.phases != nil || self.origin != nil {
             return true
         }
+        if self.action.file != nil || self.action.callOutputs != nil {
+            return true
+        }
         return switch self.action {
         case .confirm: true
         case .choose(let action): action.form != nil

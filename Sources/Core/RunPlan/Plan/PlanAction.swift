@@ -32,7 +32,7 @@ package indirect enum PlanAction: Hashable, Sendable, Codable {
         switch self {
         case .probe: "probe"
         case .wait: "wait"
-        case .run: "run"
+        case .run(let action): action.file == nil ? "run" : "file"
         case .request: "request"
         case .approve: "approve"
         case .confirm: "confirm"

@@ -113,6 +113,7 @@ package struct CallAction: Hashable, Sendable, Codable {
     /// The maximum age of facts in the called runbook.
     package var fresh: Milliseconds
     package var regions: RunbookRegions
+    package var outputs: CallOutputs?
 
     package init(
         runbook: String,
@@ -140,6 +141,7 @@ package struct CallAction: Hashable, Sendable, Codable {
         case selections = "selections"
         case fresh = "fresh"
         case regions = "regions"
+        case outputs = "outputs"
     }
 }
 
@@ -150,7 +152,8 @@ extension PlanAction {
         case .forEach(let action): [action.body]
         case .parallel(let action): action.branches.map(\.body)
         case .call(let action):
-            [action.regions.main] + [action.regions.onFailure, action.regions.finally].compactMap { $0 }
+            [action.regions.main]
+                + [action.regions.onFailure, action.regions.finally, action.outputs?.region].compactMap { $0 }
         case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .set, .pause, .finish: []
         }
     }

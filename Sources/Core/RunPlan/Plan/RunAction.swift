@@ -29,6 +29,8 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var input: Template?
     /// The exit statuses that mean success, or `nil` for zero alone.
     package var expected: [ClosedRange<Int>]?
+    /// Set if the command is the script of a `file` step or of its undo.
+    package var file: FileOperation?
 
     package init(
         targets: Targets?,
@@ -62,6 +64,7 @@ package struct RunAction: Hashable, Sendable, Codable {
         case directory = "directory"
         case input = "input"
         case expected = "expected"
+        case file = "file"
     }
 }
 

@@ -36,23 +36,24 @@ extension RunbookCompiler {
         }
         self.calledLocks += called.plan.locks + called.calledLocks
         self.checkArguments(syntax, arguments.map { ($0.name, $0.type) }, of: called.plan, named: name)
-        return .call(
-            CallAction(
-                runbook: called.plan.runbook,
-                arguments: arguments.map { NamedExpression(name: $0.name.value, value: $0.expression) },
-                parameters: called.plan.parameters,
-                selections: called.plan.selections,
-                fresh: called.plan.fresh,
-                regions: called.regions,
-                settings: called.plan.settings
-            )
+        var action = CallAction(
+            runbook: called.plan.runbook,
+            arguments: arguments.map { NamedExpression(name: $0.name.value, value: $0.expression) },
+            parameters: called.plan.parameters,
+            selections: called.plan.selections,
+            fresh: called.plan.fresh,
+            regions: called.regions,
+            settings: called.plan.settings
         )
+        action.outputs = called.outputs
+        return .call(action)
     }
 
     private struct Called {
         var plan: Plan
         var regions: RunbookRegions
         var calledLocks: [PlanLock]
+        var outputs: CallOutputs?
     }
 
     /// Compiles a called runbook into this plan's regions.
@@ -89,7 +90,7 @@ extension RunbookCompiler {
             // Its warnings are reported only when it is checked itself.
             self.diagnostics += (loaded.diagnostics + inner.diagnostics).filter { $0.severity == .error }
         }
-        return Called(plan: plan, regions: regions, calledLocks: inner.calledLocks)
+        return Called(plan: plan, regions: regions, calledLocks: inner.calledLocks, outputs: inner.returned)
     }
 
     private mutating func checkArguments(

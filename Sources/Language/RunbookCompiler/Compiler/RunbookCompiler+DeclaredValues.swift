@@ -10,9 +10,12 @@ import RunbookSource
 extension RunbookCompiler {
     mutating func outputs(of step: StepSyntax) -> [StepOutput]? {
         guard let first = step.outputs.first else {
-            return nil
+            return step.writesFile ? [FileOperation.changed] : nil
         }
-        if !step.mayHaveOutputs {
+        if step.writesFile {
+            let help = "a 'file' step has the one output 'changed'"
+            self.report(.keyWithoutEffect("outputs", verb: step.verb.word, at: first.name.span, help: help))
+        } else if !step.mayHaveOutputs {
             let help =
                 "outputs are read from 'run', from 'request', and from 'probe' or 'wait' with ssh, http or plugin"
             self.report(.keyWithoutEffect("outputs", verb: step.verb.word, at: first.name.span, help: help))
@@ -100,7 +103,7 @@ extension StepSyntax {
     fileprivate var hasOutputLimit: Bool {
         switch self.verb {
         case .probe, .wait: self.probe?.hasOutputLimit ?? true
-        default: self.mayHaveOutputs
+        default: self.mayHaveOutputs && !self.writesFile
         }
     }
 

@@ -146,7 +146,8 @@ private struct WordComparisons {
             case .select(let step) = group.operand.kind, case .global("steps") = step.operand.kind
         {
             let declared = self.steps.step(named: step.field)?.declaredValues.first { $0.name.value == selection.field }
-            let values = declared?.values.map(\.value) ?? []
+            let returned = self.steps.callOutputs[step.field]?.first { $0.name.value == selection.field }
+            let values = (declared?.values ?? returned?.values)?.map(\.value) ?? []
             return values.isEmpty || values.contains(text) ? nil : values
         }
         guard let records = ResultTypes.words[selection.field], !records.values.allSatisfy({ $0.contains(text) }),

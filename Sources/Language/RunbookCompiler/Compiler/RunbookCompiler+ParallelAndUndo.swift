@@ -93,7 +93,7 @@ extension RunbookCompiler {
         return id
     }
 
-    private static let undone = CELExpression.parse("undone").0.map {
+    static let undone = CELExpression.parse("undone").0.map {
         Expression($0, place: Place(line: 1, column: 1))
     }
 }

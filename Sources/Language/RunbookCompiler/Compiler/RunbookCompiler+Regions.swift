@@ -85,6 +85,9 @@ extension RunbookCompiler {
             graph.append(state)
             states.append(state)
         }
+        if place == .main {
+            self.scopeAfterSteps = scope.types
+        }
         self.checkFlow(&states, steps, graph)
         (list.states, list.graph) = (states, graph)
         self.lists[id] = list
@@ -138,6 +141,7 @@ extension RunbookCompiler {
         state.cleanup = self.cleanup(of: step, scope)
         state.asks = self.asks(of: step, &state.routes)
         state.retry = step.retry.flatMap { self.retry($0, of: step) }
+        state.undo = state.undo ?? self.impliedUndo(of: state)
         self.checkKeys(step)
         return state
     }

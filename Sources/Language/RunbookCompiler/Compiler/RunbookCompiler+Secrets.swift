@@ -68,7 +68,7 @@ extension Diagnostic {
     ///
     /// `isSent` means that it is in an allowed place, but is transformed there.
     static func secretShown(_ name: String, isSent: Bool = false, at span: SourceSpan) -> Self {
-        let places = "'env' and 'stdin' of a command and in 'headers' and 'body' of a request"
+        let places = "'env' and 'stdin' of a command, in 'content' of a file, and in 'headers' and 'body' of a request"
         return Self(
             code: Code(255),
             severity: .error,

@@ -194,6 +194,7 @@ extension RunbookCompiler {
         if case .command = command, !environment.isEmpty {
             action.environment = environment
         }
+        action.file = syntax.file == nil ? nil : .write
         scope.commands = syntax.knownCommands
         action.knownEffect = syntax.knownEffect(of: scope.commands)
         action.become = self.become(syntax.become, isLocal: isLocal)
@@ -209,7 +210,7 @@ extension RunbookCompiler {
         _ types: TypeScope
     ) -> (CommandSpecification, implied: EffectClass?)? {
         switch syntax.command {
-        case nil: return nil
+        case nil: return syntax.file.flatMap { self.command(writing: $0, in: types) }.map { ($0, .changes) }
         case .service(let name, let verb):
             guard let known = ServiceVerb(rawValue: verb.value) else {
                 let words = ServiceVerb.allCases.map(\.rawValue)

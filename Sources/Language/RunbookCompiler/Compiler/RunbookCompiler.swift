@@ -45,6 +45,10 @@ package struct RunbookCompiler {
     /// The runbook's own step lists, for the lint rules.
     var lists: [RegionID: RuleRegion] = [:]
     var calledLocks: [PlanLock] = []
+    /// The names in scope after the last of the main steps.
+    var scopeAfterSteps: TypeScope?
+    /// The values that the runbook returns, if it is a called one.
+    var returned: CallOutputs?
     /// The names in scope at each step, if an editor requested them.
     var names: NameScopes?
     /// A cache of valid expressions, so that a repeated one in the same scope is not checked again.
@@ -81,7 +85,7 @@ package struct RunbookCompiler {
             for name in syntax.triggers.compactMap(\.forEach?.name.value) where head.type(of: name) == nil {
                 head.add(name, .record(ResultTypes.node))
             }
-            compiler.names = NameScopes(head: head)
+            compiler.names = NameScopes(head: head, definitions: syntax.definitions)
         }
         let plan = compiler.plan(as: .main).plan
         return (compiler.diagnostics.hasErrors ? nil : plan, compiler.diagnostics, compiler.names)
@@ -123,6 +127,7 @@ package struct RunbookCompiler {
     /// Builds the plan, and returns it with this runbook's own regions.
     mutating func plan(as role: RegionRole) -> (plan: Plan, regions: RunbookRegions) {
         self.checkNames()
+        self.loadOutputsOfCalls()
         let syntax = self.syntax
         var plan = Plan(
             runbook: syntax.name.value,
@@ -154,6 +159,7 @@ package struct RunbookCompiler {
         if let steps = syntax.finally {
             plan.finally = self.region(.finally, steps, .finally)
         }
+        self.returned = self.ownOutputs(isCalled: role == .called)
         plan.triggers = syntax.triggers.compactMap { self.trigger($0, giving: plan.parameters) }
         plan.alerts = syntax.alerts.isEmpty ? nil : syntax.alerts.map { self.alert($0) }
         plan.properties = syntax.properties.flatMap { self.properties($0) }

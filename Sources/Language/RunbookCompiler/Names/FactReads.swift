@@ -44,6 +44,12 @@ struct FactReads {
                 let name = Selection.name(ofParameter: selection.field)
                 return self.names.contains(name) ? [name] : []
             }
+            if case .select(let outputs) = selection.operand.kind, case .select(let step) = outputs.operand.kind,
+                case .global("steps") = step.operand.kind,
+                let name = self.names.first(where: { $0 == "steps.\(step.field).\(outputs.field).\(selection.field)" })
+            {
+                return [name]
+            }
             let sources = self.sources(of: selection.operand)
             if ResultTypes.observedFieldNames.contains(selection.field) || selection.field == "observed_at" {
                 self.read.formUnion(sources)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CELExpressions
+import RunPlan
 import RunbookLanguage
 import RunbookSource
 
@@ -13,6 +14,10 @@ package struct NameScopes {
         case head
         /// In a step, under a key such as `until`.
         case step(String, key: String)
+        /// In the step without an id that begins on this line, or else in the last one above it.
+        case line(Int, key: String)
+        /// In `define` or `outputs`, which can read all main steps.
+        case end
     }
 
     private struct Step {
@@ -25,8 +30,14 @@ package struct NameScopes {
     private let head: TypeScope
     private var steps: [String: Step] = [:]
 
-    init(head: TypeScope) {
+    private var lines: [Int: Step] = [:]
+    private let definitions: [DefinitionSyntax]
+    /// The scope after the main steps.
+    var end: TypeScope?
+
+    init(head: TypeScope, definitions: [DefinitionSyntax]) {
         self.head = head
+        self.definitions = definitions
     }
 
     mutating func record(_ step: StepSyntax, _ scope: TypeScope) {
@@ -34,27 +45,57 @@ package struct NameScopes {
         if case .wait(let wait) = step.verb {
             result = wait.probe.result.adding(step.outputs)
         }
-        self.steps[step.name.value] = Step(
+        let known = Step(
             scope: scope,
             result: result,
             verified: step.verify.map { $0.probe.result }
         )
+        self.steps[step.name.value] = known
+        if step.origin != .implied, self.lines[step.span.start.line] == nil {
+            self.lines[step.span.start.line] = known
+        }
     }
 
     /// Returns all names and functions in scope at a position.
     ///
     /// An unknown step gets those of the header.
     package func environment(at place: Place) -> CELEnvironment {
-        self.scope(at: place).wholeEnvironment
+        self.adding(self.definitions, to: self.scope(at: place)).wholeEnvironment
     }
 
     /// Only the names that an expression mentions, where all of them exist.
     package func environment(at place: Place, for expression: CELExpression) -> CELEnvironment {
-        self.scope(at: place).environment(for: expression)
+        let mentioned = self.definitions.filter { expression.freeNames.contains($0.name.value) }
+        return self.adding(mentioned, to: self.scope(at: place)).environment(for: expression)
+    }
+
+    /// Adds the named expressions that are valid in a scope.
+    private func adding(_ definitions: [DefinitionSyntax], to scope: TypeScope) -> TypeScope {
+        var types: [String: CELType] = [:]
+        for definition in definitions {
+            guard let cel = definition.value?.cel,
+                cel.freeNames.allSatisfy({ $0 == "steps" || scope.type(of: $0) != nil })
+            else {
+                continue
+            }
+            let (type, problems) = cel.check(in: scope.environment(for: cel))
+            types[definition.name.value] = problems.isEmpty ? type : nil
+        }
+        return scope.adding(types)
     }
 
     private func scope(at place: Place) -> TypeScope {
-        guard case .step(let name, let key) = place, let step = self.steps[name] else {
+        switch place {
+        case .head: self.head
+        case .end: self.end ?? self.head
+        case .step(let name, let key): self.scope(of: self.steps[name], key: key)
+        case .line(let line, let key):
+            self.scope(of: self.lines.keys.filter { $0 <= line }.max().flatMap { self.lines[$0] }, key: key)
+        }
+    }
+
+    private func scope(of step: Step?, key: String) -> TypeScope {
+        guard let step else {
             return self.head
         }
         switch key {

@@ -87,6 +87,10 @@ final class StepTypes {
 
     /// The expressions that `set` assigns to each name.
     private(set) var definitions: [String: [ExpressionSyntax]] = [:]
+    /// The calls, each with the name of its runbook.
+    private(set) var calls: [(step: String, runbook: String)] = []
+    /// The outputs of each call whose runbook could be loaded.
+    var callOutputs: [String: [RunbookOutputSyntax]] = [:]
 
     private struct Known {
         let step: StepSyntax
@@ -182,6 +186,9 @@ final class StepTypes {
         guard lists.contains(known.list) || self.others[name]?.contains(where: lists.contains) ?? false else {
             return nil
         }
+        if case .call = known.step.verb {
+            return self.type(ofCall: name, known.step.recordType)
+        }
         return known.step.recordType
     }
 
@@ -201,7 +208,8 @@ final class StepTypes {
                 for value in values {
                     self.definitions[value.name.value, default: []] += value.value.map { [$0] } ?? []
                 }
-            case .probe, .wait, .run, .approve, .confirm, .notify, .choose, .request, .call, .pause, .finish, .invalid:
+            case .call(let call): self.calls += call.runbook.map { [(step.name.value, $0.value)] } ?? []
+            case .probe, .wait, .run, .approve, .confirm, .notify, .choose, .request, .pause, .finish, .invalid:
                 break
             }
         }
@@ -282,7 +290,10 @@ struct TypeScope {
 
     /// The names that an expression mentions and that are, or may be, nodes or lists of nodes, whose facts can go stale.
     func nodeNames(in expression: CELExpression) -> [String] {
-        let names = expression.freeNames.filter { name in self.variables[name].map(Self.mayHoldNodes) ?? false }
+        var names = expression.freeNames.filter { name in self.variables[name].map(Self.mayHoldNodes) ?? false }
+        if !self.steps.calls.isEmpty {
+            names += expression.referencedPaths.compactMap { self.steps.nodeOutput(at: $0.path) }
+        }
         guard expression.freeNames.contains("parameters"), case .record(let all)? = self.variables["parameters"] else {
             return names
         }
@@ -400,7 +411,7 @@ extension StepSyntax {
 
     /// The type of `steps.ID`.
     var recordType: CELRecordType {
-        guard let outputs = self.outputs.recordType(named: "outputs") else {
+        guard let outputs = self.writesFile ? Self.fileOutputs : self.outputs.recordType(named: "outputs") else {
             return self.recordTypeOfVerb
         }
         let result: CELType =
@@ -431,6 +442,9 @@ extension StepSyntax {
         }
     }
 
+    private static let fileOutputs = CELType.record(
+        ResultTypes.record("outputs", [(FileOperation.changed.name, .bool)])
+    )
     private static let runType = ResultTypes.step(results: .record(ResultTypes.command), items: .dyn)
     private static let loopType = ResultTypes.step(results: .dyn, items: .record(ResultTypes.item))
 }

@@ -31,7 +31,7 @@ final class Definitions {
     private var total = 0
 
     var syntax: [DefinitionSyntax] {
-        self.entries.map { DefinitionSyntax(name: $0.name, isUsed: $0.isUsed || $0.written == nil) }
+        self.entries.map { DefinitionSyntax(name: $0.name, isUsed: $0.isUsed || $0.written == nil, value: $0.expanded) }
     }
 
     /// Adds the entries of `define`, which may use each other in any order.

@@ -24,6 +24,20 @@ extension KeyTable {
         ]
     )
 
+    static let runbookOutput = KeyTable(
+        "runbook_output",
+        [
+            Key(
+                "type",
+                .word(of: CallOutputs.Kind.self),
+                required: true,
+                "The type of the value. A list contains strings."
+            ),
+            Key("values", .texts, "The possible values of an enum."),
+            Key("value", .expression, required: true, "Computes the value when the runbook succeeds or is not needed."),
+        ]
+    )
+
     static let inputKinds = DeclaredType.Kind.allCases.filter { $0 != .list }
 
     static let input = KeyTable(

@@ -85,6 +85,11 @@ extension KeyTable {
             "The response to a failed step that has no route for the failure."
         ),
         Key("finally", .steps, "Steps that run at the end of every run, even a cancelled one."),
+        Key(
+            "outputs",
+            .map(.table(.runbookOutput), keys: .runbookIdentifier),
+            "Typed values that the runbook returns. A caller reads them as 'steps.ID.outputs.NAME'."
+        ),
     ]
 
     static let parameter = KeyTable(

@@ -89,6 +89,7 @@ extension KeyTable {
         Key("probe", .table(.probe), "Probes each target once, without changing it."),
         Key("wait", .table(.wait), "Repeats a probe until a condition holds or the timeout expires."),
         Key("run", .table(.run), "Runs a command on each target, in batches."),
+        Key("file", .table(.file), "Writes a file on each target atomically, and can restore the previous one."),
         Key("request", .table(.request), "Sends one HTTP request from the engine's machine."),
         Key("approve", .table(.approve), "Waits until enough approvers agree."),
         Key("confirm", .table(.confirm), "Waits until an operator has done a manual step. It is not an approval."),

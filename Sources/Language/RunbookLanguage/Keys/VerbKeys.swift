@@ -7,7 +7,7 @@ import RunVocabulary
 
 /// The keys inside each verb.
 extension KeyTable {
-    private static let targeting = KeyTable(
+    static let targeting = KeyTable(
         "targeting",
         [
             Key(

@@ -31,6 +31,31 @@ extension RunbookParser {
         }
     }
 
+    /// The most values that a runbook can return.
+    private static let outputLimit = 100
+
+    func runbookOutputs(_ reader: inout MappingReader) -> [RunbookOutputSyntax] {
+        let entries = reader.named("outputs", "a mapping of names to types and values") ?? []
+        if entries.count > Self.outputLimit {
+            let (span, help) = (entries[Self.outputLimit].name.span, "return related values as a list")
+            self.sink.report(.badValue("outputs", "more than \(Self.outputLimit) values", at: span, help: help))
+        }
+        return entries.map { name, node in
+            self.checkName(name, what: "output")
+            var output = RunbookOutputSyntax(name: name)
+            let (what, help) = ("output '\(name.value)'", "write \(name.value): { type: string, value: EXPRESSION }")
+            guard var reader = MappingReader(node, what: what, keys: .runbookOutput, sink: self.sink, help: help) else {
+                return output
+            }
+            let words = CallOutputs.Kind.allCases.map(\.rawValue).joined(separator: ", ")
+            output.kind = reader.require("type", because: "use one of \(words)").flatMap { reader.word($0, "type") }
+            output.values = (reader.texts("values") ?? []).compactMap { reader.plain($0, "values") }
+            output.value = reader.requiredExpression("value", because: "add the expression that computes it")
+            reader.finish()
+            return output
+        }
+    }
+
     func inputs(_ reader: inout MappingReader) -> [DeclaredValueSyntax] {
         (reader.named("inputs", "a mapping of names to types") ?? []).map { name, node in
             self.declaredValue(.input, name, node, KeyTable.inputKinds) { value, reader in

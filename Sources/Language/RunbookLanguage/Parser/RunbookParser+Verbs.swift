@@ -44,6 +44,7 @@ extension RunbookParser {
         "probe": "write probe: { targets: ensemble, zookeeper: { ask: [srvr] } }",
         "wait": "write wait: { targets: ensemble, tcp: { port: client }, until: \"result.open\" }",
         "run": "write run: { targets: ensemble, service: zookeeper, do: restart }",
+        "file": "write file: { targets: brokers, path: /etc/app.conf, content: … }",
         "request": "write request: { url: \"http://…\", effect: reads }",
         "approve": "write approve: { message: …, from: [role:sre], timeout: 15m, on_timeout: refused }",
         "confirm": "write confirm: { message: … }",
@@ -94,6 +95,7 @@ extension RunbookParser {
             return .probe(ProbeSyntax(targets: self.targets(&reader), probe: self.requiredProbe(&reader)))
         case "wait": return .wait(self.wait(&reader))
         case "run": return .run(self.run(&reader))
+        case "file": return .run(self.file(&reader))
         case "request": return .request(self.request(&reader))
         case "approve": return .approve(self.approve(&reader))
         case "confirm": return .confirm(self.confirm(&reader))
@@ -215,7 +217,7 @@ extension RunbookParser {
 
     private static let commands = ["service", "command", "script"]
 
-    private func batch(_ node: YAMLNode) -> BatchSyntax? {
+    func batch(_ node: YAMLNode) -> BatchSyntax? {
         guard var reader = MappingReader(node, what: "'batch'", keys: .batch, sink: self.sink) else {
             return nil
         }

@@ -95,6 +95,7 @@ package struct RunbookParser {
         )
         syntax.onFailure = reader.take("on_failure").flatMap(self.onFailure)
         syntax.finally = reader.take("finally").map { self.steps($0, of: "'finally'", under: "finally") }
+        syntax.outputs = self.runbookOutputs(&reader)
         syntax.definitions = self.sink.runbook?.definitions.syntax ?? []
         reader.finish()
         return syntax

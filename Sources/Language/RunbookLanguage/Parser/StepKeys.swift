@@ -16,6 +16,7 @@ package enum StepKeys {
     private static func inapplicable(to verb: String) -> [String] {
         switch verb {
         case "run", "request": ["steps"]
+        case "file": ["steps", "outputs", "max_output"]
         case "probe", "wait": ["steps", "require", "retry", "verify", "undo", "cleanup"]
         case "call": ["steps", "require", "retry", "verify", "timeout", "outputs", "max_output"]
         case "for_each": ["require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output"]

@@ -81,4 +81,6 @@ package struct DefinitionSyntax: Sendable {
     package let name: Spanned<String>
     /// Whether a step, trigger or property uses it, directly or through another entry.
     package let isUsed: Bool
+    /// The expanded expression, or `nil` if it is invalid.
+    package let value: ExpressionSyntax?
 }

@@ -38,6 +38,7 @@ package struct RunbookSyntax: Sendable {
     package var steps: [StepSyntax] = []
     package var onFailure: FailureSyntax?
     package var finally: [StepSyntax]?
+    package var outputs: [RunbookOutputSyntax] = []
 
     package init(name: Spanned<String>) {
         self.name = name

@@ -31,7 +31,7 @@ package indirect enum VerbSyntax: Sendable {
         switch self {
         case .probe: "probe"
         case .wait: "wait"
-        case .run: "run"
+        case .run(let run): run.file == nil ? "run" : "file"
         case .request: "request"
         case .approve: "approve"
         case .confirm: "confirm"
@@ -76,6 +76,8 @@ package struct RunSyntax: Sendable {
     package var input: TemplateSyntax?
     /// The exit statuses that mean success; empty when not given.
     package var expected: [ClosedRange<Int>] = []
+    /// Set for a `file` step, which has no `command`.
+    @OutOfLine package var file: FileSyntax?
 }
 
 /// A shell script, with its YAML scalar.

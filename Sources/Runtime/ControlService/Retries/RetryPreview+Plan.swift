@@ -143,7 +143,7 @@ private struct StepContent: Hashable {
         self.conditions = [state.when?.text, state.action.acting?.verify?.expect.text, state.require?.text ?? "true"]
         switch state.action {
         case .run(let action):
-            self.conditions.append(action.targets?.nodes.text)
+            self.conditions += [action.targets?.nodes.text, action.input?.text]
             switch action.command {
             case .service(let name, let verb): self.command += [name, verb.rawValue]
             case .command(let words): self.command += words.map(\.text)

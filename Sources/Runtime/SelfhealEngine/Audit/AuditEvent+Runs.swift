@@ -148,7 +148,7 @@ extension AuditEvent {
         switch action.command {
         case .arguments(let words): command = JSON.array(words.map { .string($0) }).text
         case .script(let script, let variables):
-            command = script
+            command = action.setting.file?.summary ?? script
             environment += variables
         case .request(let request):
             command = "\(request.method) \(request.url)"

@@ -135,6 +135,8 @@ package struct DryRun {
         var acted: Set<StepKey> = []
         /// Whether any of those actions would have changed the cluster.
         var didAct = false
+        /// The targets of those changes.
+        var changed: Set<NodeName?> = []
         var assumed: AssumedResults
         /// The gates that would need approval.
         var gates: [String] = []
@@ -181,7 +183,9 @@ package struct DryRun {
             return [began, .ended(act.effect, report, at: clock.now)]
         case .act(let act):
             let place = act.target?.text ?? "this machine"
-            let whole = ([act.command.text] + act.setting.details).joined(separator: ", ").printableLines
+            let parts =
+                act.setting.file.map { [$0.line(with: act.setting)] } ?? [act.command.text] + act.setting.details
+            let whole = parts.joined(separator: ", ").printableLines
             let command = "\(whole)  (\(act.effectClass.rawValue), step \(act.step))"
             let verdict = await walk.guardRails.judge(act)
             if case .refused(let reason) = verdict {
@@ -191,8 +195,19 @@ package struct DryRun {
                 return [.began(act.effect, at: clock.now), .ended(act.effect, report, at: clock.now)]
             }
             walk.acted.insert(act.step)
-            walk.didAct = walk.didAct || act.effectClass.isMutating
             self.output("would run on \(place): \(command)")
+            let preview = FilePreview(probes: probeRunner, inventory: self.binding.inventory, secrets: walk.secrets)
+            let diff = await preview.lines(for: act)
+            if !diff.isEmpty {
+                self.output(diff.joined(separator: "\n"))
+                if walk.changed.contains(act.target) {
+                    self.output("this describes the file as it is now, without the earlier commands on \(place)")
+                }
+            }
+            if act.effectClass.isMutating {
+                walk.didAct = true
+                walk.changed.insert(act.target)
+            }
             if walk.assumed.isBranching(on: act) {
                 walk.end = "stopped at '\(act.step)': its exit status decides the next step, and \(Self.stopAdvice)"
                 return nil

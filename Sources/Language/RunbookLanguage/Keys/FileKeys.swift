@@ -1,0 +1,31 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+
+extension KeyTable {
+    static let file = KeyTable(
+        "file",
+        including: [.targeting],
+        [
+            Key("local", .bool, "Whether the file is on the engine's machine instead of on targets."),
+            Key("path", .text, required: true, "The absolute path of the file. Its directory must exist."),
+            Key("content", .text, required: true, "The whole text of the file. It can contain secrets."),
+            Key(
+                "mode",
+                .text(matching: "^[0-7]{3,4}$", label: "octal mode"),
+                "The permissions, such as \"0640\". By default a file keeps its own, and a new one gets 0644, or 0600 with a secret."
+            ),
+            Key(
+                "become",
+                .become,
+                "The user that writes the file, through sudo without a password, or 'none' for the login user."
+            ),
+            Key(
+                "batch",
+                .table(.batch),
+                "The batching. By default targets are written one at a time, and the first failure stops the step."
+            ),
+        ]
+    )
+}

@@ -1,0 +1,116 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Glibc
+import LiveProbes
+import RunCore
+import RunExecutor
+import RunPlan
+import RunReports
+import RunVocabulary
+
+/// Reads the file that a step would write, and describes the difference.
+struct FilePreview {
+    /// The most bytes of a file or a content that are compared.
+    private static let sizeLimit = 256 << 10
+
+    private enum Current {
+        case missing
+        case file(mode: String, text: String)
+        case unreadable(String)
+    }
+
+    /// Prints `missing`, or the mode and then the content.
+    private static let script = #"""
+        fail() { printf '%s\n' "$1" >&2; exit 1; }
+        [ -d "${1%/*}/" ] || fail "its directory does not exist or cannot be reached, so the step would fail"
+        [ ! -L "$1" ] || fail "it is a symbolic link, so the step would fail"
+        [ -e "$1" ] || { echo missing; exit 0; }
+        [ -f "$1" ] || fail "it is not a regular file, so the step would fail"
+        stat -c %a "$1" && head -c "$2" "$1"
+        """#
+
+    let probes: LiveProbeRunner
+    let inventory: Inventory
+    let secrets: RunSecrets
+
+    func lines(for act: Action) async -> [String] {
+        guard let file = act.setting.file, file.operation == .write, let content = act.setting.input?.value else {
+            return []
+        }
+        let old: (mode: String, text: String)?
+        switch act.target == nil ? Self.read(locally: file.path) : await self.read(file.path, for: act) {
+        case .unreadable(let reason): return ["no diff for \(file.path): \(reason)".printable]
+        case .missing: old = nil
+        case .file(let mode, let text): old = (String(repeating: "0", count: max(4 - mode.count, 0)) + mode, text)
+        }
+        let text = old?.text ?? ""
+        guard max(text.utf8.count, content.utf8.count) <= Self.sizeLimit else {
+            return ["no diff for \(file.path): the file or its new content is larger than \(Self.sizeLimit >> 10) KiB"]
+        }
+        guard !text.unicodeScalars.contains(where: { $0 == "\0" || $0 == "\u{FFFD}" }) else {
+            return ["no diff for \(file.path): it is not UTF-8 text"]
+        }
+        var lines: [String] = []
+        if let old, let mode = file.mode, mode != old.mode {
+            lines.append("mode \(old.mode) would become \(mode)")
+        }
+        guard case .string(let masked) = self.secrets.mask(.string(text)) else {
+            return lines
+        }
+        // An old secret may be on any line that differs.
+        let diff = UnifiedDiff(from: masked, to: content, hidesRemoved: file.hasSecret).lines
+        guard old == nil || !diff.isEmpty else {
+            return lines + ["the content of \(file.path) would not change"]
+        }
+        lines += ["--- \(old == nil ? "/dev/null" : file.path)", "+++ \(file.path)"] + diff
+        if file.hasSecret, old != nil {
+            lines.append("the content has a secret, so its lines are not compared, and all removed lines are hidden")
+        }
+        return lines
+    }
+
+    private func read(_ path: String, for act: Action) async -> Current {
+        let words = ["sh", "-c", Self.script, "selfheal-diff", path, String(Self.sizeLimit + 1)]
+        var request = ProbeRequest(question: .ssh(words), targets: act.target.map { [$0] } ?? [], timeout: act.timeout)
+        request.become = act.setting.become.map { .user($0) } ?? BecomeChoice.none
+        request.outputLimit = 2 * Self.sizeLimit
+        let facts = await self.probes.probe(request, in: self.inventory).first?.facts ?? [:]
+        guard facts["exit_status"] == .int(0), case .string(let output)? = facts["stdout"] else {
+            let fact = self.secrets.mask(facts["stderr"] ?? facts["problem"] ?? .string(""))
+            let reason = if case .string(let text) = fact { text } else { "" }
+            return .unreadable(reason.split(separator: "\n").last.map { String($0) } ?? "it could not be read")
+        }
+        let head = output.utf8.prefix { $0 != 0x0A }
+        let mode = String(decoding: head, as: UTF8.self)
+        return mode == "missing"
+            ? .missing : .file(mode: mode, text: String(decoding: output.utf8.dropFirst(head.count + 1), as: UTF8.self))
+    }
+
+    private static func read(locally path: String) -> Current {
+        var status = stat()
+        guard lstat(path, &status) == 0 else {
+            guard errno == ENOENT else {
+                return .unreadable(String(cString: strerror(errno)))
+            }
+            let directory = String(path.reversed().drop { $0 != "/" }.reversed())
+            return access(directory, F_OK) == 0
+                ? .missing : .unreadable("its directory does not exist, so the step would fail")
+        }
+        guard status.st_mode & S_IFMT == S_IFREG else {
+            let kind = status.st_mode & S_IFMT == S_IFLNK ? "a symbolic link" : "not a regular file"
+            return .unreadable("it is \(kind), so the step would fail")
+        }
+        guard let stream = fopen(path, "re") else {
+            return .unreadable(String(cString: strerror(errno)))
+        }
+        defer { fclose(stream) }
+        var bytes = [UInt8](repeating: 0, count: Self.sizeLimit + 1)
+        let count = fread(&bytes, 1, Self.sizeLimit + 1, stream)
+        guard ferror(stream) == 0 else {
+            return .unreadable(String(cString: strerror(errno)))
+        }
+        let mode = String(status.st_mode & 0o7777, radix: 8)
+        return .file(mode: mode, text: String(decoding: bytes[..<count], as: UTF8.self))
+    }
+}
