@@ -236,7 +236,7 @@ import Testing
             255,
             "the secret 'token' cannot be used here, because it could be shown or stored",
             help:
-                "'${{ parameters.token }}' is allowed only in 'env' and 'stdin' of a command and in 'headers' and 'body' of a request",
+                "'${{ parameters.token }}' is allowed only in 'env' and 'stdin' of a command, in 'content' of a file, and in 'headers' and 'body' of a request",
             in: runbook("  - id: a\n    \(step)", head: Self.secret)
         )
     }

@@ -11,7 +11,7 @@ import Testing
 /// Tests structural errors in steps and their verbs.
 @Suite struct StepDiagnosticTests {
     static let verbs =
-        "probe, wait, run, request, approve, confirm, notify, choose, parallel, for_each, call, set, pause, finish"
+        "probe, wait, run, file, request, approve, confirm, notify, ensure, if, choose, parallel, for_each, call, set, pause, finish"
 
     @Test func `steps are a list of mappings`() {
         expectProblem(
