@@ -86,19 +86,20 @@ extension IncidentReport {
             let isOpen = self.report.machine.openGates.contains { $0.gate.kind == .approval }
             page.add(isOpen ? "No vote yet." : "No approval was requested.")
         } else {
-            page.table(["Step", "Approver", "Decision", "After", "Reason"], Self.rows(of: approvals))
+            page.table(["Step", "Approver", "Decision", "After", "Reason"], self.rows(of: approvals))
         }
         if !answers.isEmpty {
             page.add("## Manual steps and decisions")
-            page.table(["Step", "Operator", "Answer", "After", "Reason"], Self.rows(of: answers))
+            page.table(["Step", "Operator", "Answer", "After", "Reason"], self.rows(of: answers))
         }
     }
 
-    private static func rows(of approvals: [Approval]) -> [[String]] {
+    private func rows(of approvals: [Approval]) -> [[String]] {
         approvals.map { approval -> [String] in
             let vote = approval.vote
             return [
-                approval.step.text, vote?.person.text ?? "", vote?.decision.rawValue ?? "closed without a decision",
+                self.report.name(of: approval.step), vote?.person.text ?? "",
+                vote?.decision.rawValue ?? "closed without a decision",
                 approval.after.rounded, vote?.comment ?? "",
             ].map(Markdown.plain)
         }
@@ -113,7 +114,8 @@ extension IncidentReport {
         let rows = byHost.prefix(Self.rowLimit).map { command -> [String] in
             [
                 command.host, CivilDateTime(unixMilliseconds: command.began.milliseconds).timeText,
-                command.action.step.text, command.action.command.line(with: command.action.setting), command.result,
+                self.report.name(of: command.action.step), command.action.command.line(with: command.action.setting),
+                command.result,
                 command.ending?.took.rounded ?? "",
             ].map(Markdown.plain)
         }

@@ -93,7 +93,7 @@ extension Decision {
     private init?(_ note: RunNote) {
         switch note {
         case .entered(let step, let verb, _):
-            self.init(.entered, step, .note(.entered(step, verb: verb, title: nil)), "enters \(step) (\(verb))")
+            self.init(.entered, step, .note(.entered(step, verb: verb, label: nil)), "enters \(step) (\(verb))")
         case .left(let step, let outcome, let reason):
             let text = "\(step) \(outcome.rawValue)\(Self.why(reason))"
             self.init(.left, step, .note(.left(step, outcome, reason: nil)), text)

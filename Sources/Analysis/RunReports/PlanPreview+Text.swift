@@ -22,11 +22,16 @@ extension PlanPreview.Step {
         }
         let bound = self.worst == PlanPreview.endless ? "  no time limit" : "  at most \(self.worst)"
         let time = self.worst == .zero ? "" : bound
-        let title = self.state.title.map { "  \($0)" } ?? ""
-        return "\(self.state.step) (\(self.state.action.verb), line \(self.state.place.line))\(effect)\(time)\(title)"
+        let place = "\(self.state.action.verb), line \(self.state.place.line)"
+        guard let title = self.state.shownTitle else {
+            return "\(self.state.step) (\(place))\(effect)\(time)"
+        }
+        return "\(title) (\(self.state.origin == nil ? "\(self.state.step), " : "")\(place))\(effect)\(time)"
     }
 
     /// Describes the targets and commands; conditions are shortened to `room` characters, but commands never are.
+    ///
+    /// A condition is restated in English if that is possible without a loss.
     package func details(room: Int) -> [String] {
         var lines: [String] = []
         if self.isUndo {
@@ -36,7 +41,7 @@ extension PlanPreview.Step {
             lines.append("cleanup runs when the step's list is left, if the step took effect")
         }
         if let when = self.state.when {
-            lines.append("when    \(when.text.shortened(to: room))")
+            lines.append("when    \(when.words.shortened(to: room))")
         }
         switch self.targets {
         case .nodes(let nodes):
@@ -46,7 +51,9 @@ extension PlanPreview.Step {
                 )
             }
         case .computed(let expression, let most, _):
-            lines.append("on      \(expression.shortened(to: room)), at most \(most.counted("node"))")
+            let nodes = self.state.action.targets?.nodes
+            let words = nodes?.text == expression ? nodes?.listWords : nil
+            lines.append("on      \((words ?? expression).shortened(to: room)), at most \(most.counted("node"))")
             for command in self.possible {
                 let who = command.targets.map(\.text).joined(separator: ", ")
                 lines.append("send    \(who), if selected: \(command.command.line(with: command.setting))")
@@ -54,7 +61,7 @@ extension PlanPreview.Step {
         case nil:
             if case .forEach(let loop) = self.state.action {
                 let count = self.elements.map { $0 == 1 ? "1 element" : "\($0) elements" } ?? "number known at run time"
-                lines.append("for     \(loop.elements.text.shortened(to: room)): \(count)")
+                lines.append("for     \(loop.elements.listWords.shortened(to: room)): \(count)")
             }
         }
         for command in self.commands {
@@ -88,7 +95,7 @@ extension PlanPreview.Step {
             lines.append("batch   \(batch.summary)\(alone ? "" : "; one at a time, because of 'require'")")
         }
         if let require = self.state.require {
-            lines.append("only if \(require.text.shortened(to: room))")
+            lines.append("only if \(require.words.shortened(to: room))")
         }
         if let action = self.state.action.gate {
             let what =
@@ -120,15 +127,25 @@ extension PlanPreview.Step {
     package func routes(in plan: Plan, room: Int) -> [String] {
         func name(_ destination: Destination) -> String {
             switch destination {
-            case .state(let index): plan[self.region].states[index].step.text
+            case .state(let index) where plan[self.region].states[index].origin == .implied: "the run escalates"
+            case .state(let index):
+                plan[self.region].states[index].shownTitle ?? plan[self.region].states[index].step.text
             case .end: "the end"
             case .fail: "the run fails"
             }
         }
         var lines: [String] = []
-        if case .choose(let action) = self.state.action {
+        if case .choose(let action) = self.state.action, let check = self.state.check {
+            if self.state.shownTitle == self.state.title || check.condition.paraphrase == nil {
+                lines.append("check   \(check.condition.words.shortened(to: room))")
+            }
+            let exits = [
+                ("yes", action.branches[0].next), ("no", action.otherwise), ("unknown", action.ifUnknown ?? .fail),
+            ]
+            lines += exits.map { "->      \(name($0.1))  if \($0.0)" }
+        } else if case .choose(let action) = self.state.action {
             lines += action.branches.map {
-                "->      \(name($0.next))  if \($0.when.text.shortened(to: room))"
+                "->      \(name($0.next))  if \($0.when.words.shortened(to: room))"
             }
             lines.append("->      \(name(action.otherwise))  otherwise")
             if let unknown = action.ifUnknown {
@@ -155,6 +172,30 @@ extension PlanPreview.Step {
             )
         }
         return lines
+    }
+}
+
+extension PlanPreview {
+    /// The steps that the author wrote, each with the heading of the phase that it begins.
+    package var outline: [(phase: String?, step: Step)] {
+        var current: [RegionID: [String]] = [:]
+        return self.steps.filter { $0.state.origin != .implied }.map { step in
+            let phases = step.state.phases ?? []
+            let isNew = !(current.updateValue(phases, forKey: step.region) ?? []).starts(with: phases)
+            return (isNew ? phases.joined(separator: " › ") : nil, step)
+        }
+    }
+}
+
+extension Expression {
+    /// The condition in English, or as it is written if it is too complex for that.
+    var words: String {
+        self.paraphrase ?? self.text
+    }
+
+    /// The same for a list, except that a name keeps its spelling.
+    var listWords: String {
+        self.text.contains("(") ? self.noun ?? self.text : self.text
     }
 }
 

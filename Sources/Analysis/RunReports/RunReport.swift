@@ -20,6 +20,8 @@ package struct RunReport {
         /// Whether an engine holds the store.
         var isDriven: Bool
         var width: Int
+        /// Whether each step is followed by its key and its expressions.
+        package var showsExpressions = false
 
         package init(isBrief: Bool, isAbsolute: Bool, isDriven: Bool, width: Int) {
             self.isBrief = isBrief
@@ -30,6 +32,7 @@ package struct RunReport {
     }
 
     private let binding: RunBinding
+    private var labels: [StepKey: StepLabel] = [:]
     package private(set) var chapters: [Chapter] = []
     package private(set) var machine: RunMachine
     /// The point at which the journal contradicts the plan, if it does.
@@ -48,11 +51,19 @@ package struct RunReport {
             }
             do {
                 self.chapters.append(Chapter(event: event, effects: try self.machine.handle(event)))
+                for case .note(.entered(let key, _, let label)) in self.chapters[index].effects {
+                    self.labels[key] = label
+                }
             } catch {
                 self.problem = "record \(index + 1): \(error.message)"
                 return
             }
         }
+    }
+
+    /// Returns the title or id of a step that was entered, with its iteration.
+    package func name(of step: StepKey) -> String {
+        self.labels[step]?.name ?? step.text
     }
 
     package func text(requestedAt: Instant, planDigest: String, trigger: String? = nil, _ style: Manner) -> String {
@@ -88,7 +99,8 @@ package struct RunReport {
         }
         lines.append("")
         let origin = start ?? requestedAt
-        for line in self.timeline(width: style.width) where !style.isBrief || line.weight != .detail {
+        let timeline = self.timeline(width: style.width).filter { !style.isBrief || $0.weight != .detail }
+        for line in style.showsExpressions ? timeline.flatMap(\.withSource) : timeline {
             lines.append(style.isAbsolute ? line.textWithTimestamp : line.text(since: origin))
         }
         return lines.joined(separator: "\n")
@@ -116,15 +128,15 @@ package struct RunReport {
         if let gate = self.machine.openGates.first {
             return "waiting for \(gate.gate.kind.noun) at \(gate.gate.step)"
         }
-        return "at \(self.machine.runningSteps.last?.text ?? "the start")"
+        return "at \(self.machine.runningSteps.last.map(self.name) ?? "the start")"
     }
 
     /// The journal's records, each with the lines for its effects.
     package var records: JSON {
+        var timeline = Timeline(of: self.run)
         let records = self.chapters.map { chapter -> JSON in
             let record = chapter.event.record
             let body = (try? JSON(parsing: record.body, limits: .ofStoredData)) ?? .null
-            var timeline = Timeline(of: self.run)
             let notes = chapter.effects.flatMap { timeline.lines(for: $0, at: record.at) }.map { JSON.string($0.text) }
             return .object([
                 JSONMember("kind", .string(record.kind)), JSONMember("at", .int(record.at.milliseconds)),

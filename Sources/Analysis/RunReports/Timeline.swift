@@ -31,8 +31,11 @@ package struct Timeline: Sendable {
         package var at: Instant
         package var weight: Weight
         package var text: String
+        /// The key and the expressions of the step that the line introduces, which are shown on request.
+        package var source: String?
 
-        package init(at: Instant, weight: Weight, text: String) {
+        package init(at: Instant, weight: Weight, text: String, source: String? = nil) {
+            self.source = source
             self.at = at
             self.weight = weight
             self.text = text
@@ -58,7 +61,7 @@ package struct Timeline: Sendable {
     private static let outputWidth = 200
 
     private var entered: [StepKey: Instant] = [:]
-    private var verbs: [StepKey: String] = [:]
+    package var narration = Narration()
     private var acts: [EffectID: Action] = [:]
     private var begun: [EffectID: Instant] = [:]
     private var inquired: Set<EffectID> = []
@@ -128,7 +131,8 @@ package struct Timeline: Sendable {
             return [Line(at: at, weight: .detail, text: "\(self.name(of: act.effect)): checking its result")]
         case .stop(let effect): return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): stopping")]
         case .openGate(let gate) where gate.kind != .approval:
-            let head = "\(gate.step): waiting for \(gate.awaited) (timeout \(gate.deadline.elapsed(since: at).rounded))"
+            let head =
+                "\(self.name(of: gate.step)): waiting for \(gate.awaited) (timeout \(gate.deadline.elapsed(since: at).rounded))"
             return [Line(at: at, weight: .main, text: head)]
                 + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }
                 + gate.commands(in: self.run).map { Line(at: at, weight: .detail, text: $0) }
@@ -137,15 +141,16 @@ package struct Timeline: Sendable {
             let left = gate.deadline.elapsed(since: at)
             let how = "To approve: selfheal approve \(gate.approveArguments(in: self.run))"
             let head =
-                "\(gate.step): waiting for \(gate.needed.counted("approval")) from \(who) (timeout "
+                "\(self.name(of: gate.step)): waiting for \(gate.needed.counted("approval")) from \(who) (timeout "
                 + "\(left.rounded)). \(how)"
             return [Line(at: at, weight: .main, text: head)]
                 + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }
         case .notify(let notice):
             let channels = notice.channels.joined(separator: ", ")
-            return [Line(at: at, weight: .main, text: "notifying \(channels): \(notice.message)")]
+            let message = self.narration.abridged(notice.message)
+            return [Line(at: at, weight: .main, text: "notifying \(channels): \(message)")]
         case .finish(let outcome, let reason):
-            let why = reason.isEmpty ? "" : ": \(reason)"
+            let why = self.unseen(reason)
             return [
                 Line(
                     at: at,
@@ -162,38 +167,49 @@ package struct Timeline: Sendable {
 
     private mutating func lines(for note: RunNote, at: Instant) -> [Line] {
         switch note {
-        case .entered(let step, let verb, let title):
+        case .entered(let step, let verb, let label):
             self.entered[step] = at
-            self.verbs[step] = verb
+            let headings = label.map { self.narration.enter($0) } ?? []
+            let lines = headings.map { Line(at: at, weight: .main, text: $0) }
             // These steps are instantaneous, so one line at their end is enough.
-            guard !PlanAction.evaluatingVerbs.union(["finish"]).contains(verb) else {
-                return []
+            guard !Self.isInstantaneous(verb) else {
+                return lines
             }
-            return [Line(at: at, weight: .main, text: "▶ \(step) (\(verb))\(title.map { ": \($0)" } ?? "")")]
+            let text = "▶ \(self.name(of: step))\(label?.title == nil ? " (\(verb))" : "")"
+            return lines + [Line(at: at, weight: .main, text: text, source: label?.source)]
         case .left(let step, let outcome, let reason):
-            let findings = self.verbs[step] == "probe" ? ProbeFindings(self.seen).lines : []
+            let isProbe = self.narration.label(of: step)?.state.action.verb == "probe"
+            let findings = isProbe && outcome != .skipped ? ProbeFindings(self.seen).lines : []
+            let result = self.narration.leave(step, outcome, reason: reason)
             return findings.map { Line(at: at, weight: .detail, text: $0) }
-                + [self.line(for: step, outcome, reason, at: at)]
+                + (result.map { [self.line(for: step, $0, at: at)] } ?? [])
         case .targetEnded(_, _, .succeeded, nil): return []
         case .targetEnded(let step, let target, let outcome, let reason):
-            let why = reason.map { ": \($0)" } ?? ""
-            return [
-                Line(
-                    at: at,
-                    weight: .detail,
-                    text: "\(step) on \(target?.text ?? "this machine"): \(outcome.rawValue)\(why)"
-                )
-            ]
+            // This is the only line with the reason of a failure, so it must not count as a detail.
+            let isFailure = ![.succeeded, .skipped, .cancelled].contains(outcome)
+            var why = reason.map { ": \($0)" } ?? ""
+            if let reason, isFailure {
+                why = outcome == .inDoubt ? self.unseen(reason) : why
+                self.narration.show(reason, of: target)
+            }
+            let text = "\(self.name(of: step, on: target)): \(outcome.rawValue)\(why)"
+            return [Line(at: at, weight: isFailure ? .alarm : .detail, text: text)]
         case .retrying(let step, let target, let attempt, let moment, let reason):
-            let place = target.map { " on \($0)" } ?? ""
-            let wait = moment.elapsed(since: at).rounded
-            return [Line(at: at, weight: .detail, text: "\(step)\(place): attempt \(attempt) in \(wait): \(reason)")]
+            let (name, wait) = (self.name(of: step, on: target), moment.elapsed(since: at).rounded)
+            return [Line(at: at, weight: .detail, text: "\(name): attempt \(attempt) in \(wait): \(reason)")]
         case .waiting(let step, _, let reason):
-            return [Line(at: at, weight: .detail, text: "\(step) is waiting: \(reason)")]
+            let verb = self.isPlain(step) ? "is waiting" : "waiting"
+            return [Line(at: at, weight: .detail, text: "\(self.subject(step)) \(verb): \(reason)")]
         case .halted(let step, let reason):
-            return [Line(at: at, weight: .alarm, text: "\(step) stops early: \(reason)")]
-        case .cleanupStopped(_, let reason, _): return [Line(at: at, weight: .alarm, text: "escalating: \(reason)")]
-        case .chose, .tookDown, .returned, .unpaused: return []
+            let why = self.unseen(reason)
+            return [Line(at: at, weight: .alarm, text: "\(self.subject(step)) stops early\(why)")]
+        case .cleanupStopped(_, let reason, _):
+            let why = self.unseen(reason)
+            return [Line(at: at, weight: .alarm, text: "escalating\(why)")]
+        case .chose(let step, let branch):
+            self.narration.choose(branch, at: step)
+            return []
+        case .tookDown, .returned, .unpaused: return []
         case .leftBehind(let leftovers):
             return leftovers.lines.map { Line(at: at, weight: .alarm, text: "left behind: \($0)") }
         case .paused(let report):
@@ -202,34 +218,72 @@ package struct Timeline: Sendable {
         case .reused(let step, let target, let reason):
             self.hasChanged = true
             return [
-                Line(at: at, weight: .detail, text: "\(step)\(target.map { " on \($0)" } ?? ""): skipped: \(reason)")
+                Line(at: at, weight: .detail, text: "\(self.name(of: step, on: target)): skipped: \(reason)")
             ]
         case .voteCounted(let step, let vote, _, _) where !vote.decision.isAboutApproval:
             // The step's result follows at once, and names the answer.
-            return vote.inputs.isEmpty ? [] : [Line(at: at, weight: .detail, text: "\(step) is done\(vote.inputsText)")]
+            return vote.inputs.isEmpty
+                ? [] : [Line(at: at, weight: .detail, text: "\(self.subject(step)) is done\(vote.inputsText)")]
         case .voteCounted(let step, let vote, let have, let needed):
             let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"
-            let text = "approved by \(vote.person)\(vote.inputsText): \(step), \(have) of \(needed)\(comment)"
+            let text =
+                "approved by \(vote.person)\(vote.inputsText): \(self.name(of: step)), \(have) of \(needed)\(comment)"
             return [Line(at: at, weight: .main, text: text)]
         case .inDoubt(let step, let target, let reason):
-            let place = target.map { " on \($0)" } ?? ""
-            return [Line(at: at, weight: .alarm, text: "? \(step)\(place) is in doubt: \(reason)")]
-        case .stopping(let reason): return [Line(at: at, weight: .alarm, text: "stopping: \(reason)")]
+            self.narration.show(reason, of: target)
+            return [Line(at: at, weight: .alarm, text: "? \(self.name(of: step, on: target)) is in doubt: \(reason)")]
+        case .stopping(let reason):
+            self.narration.show(reason)
+            return [Line(at: at, weight: .alarm, text: "stopping: \(reason)")]
         case .ignored(let ignored): return [Line(at: at, weight: .detail, text: ignored.text)]
         }
     }
 
-    private func line(for step: StepKey, _ outcome: Outcome, _ reason: String?, at: Instant) -> Line {
-        let isFine = outcome == .succeeded || outcome == .skipped
-        let why = reason.map { ": \($0.shortened(to: isFine ? self.room : max(240, self.room)))" } ?? ""
+    private func line(for step: StepKey, _ result: Narration.Result, at: Instant) -> Line {
+        let label = self.narration.label(of: step)
+        let (name, verb) = (self.name(of: step), label?.state.action.verb ?? "")
+        let why =
+            result.reason.map { ": \($0.shortened(to: result.kind == .failed ? .max : max(160, self.room)))" } ?? ""
         let span = self.entered[step].map { at.elapsed(since: $0) } ?? .zero
-        let took = span == .zero ? "" : " in \(span.rounded)"
-        let verb = self.verbs[step] ?? ""
-        if isFine, PlanAction.evaluatingVerbs.union(["finish"]).contains(verb) {
-            return Line(at: at, weight: .main, text: "✓ \(step) (\(verb))\(why)")
-        }
-        let mark = isFine ? "✓" : "✗"
-        return Line(at: at, weight: isFine ? .main : .alarm, text: "\(mark) \(step) \(outcome.rawValue)\(took)\(why)")
+        let outcome = "\(self.subject(step)) \(result.word)\(span == .zero ? "" : " in \(span.rounded)")\(why)"
+        let text =
+            switch result.kind {
+            case .succeeded where Self.isInstantaneous(verb):
+                "✓ \(name)\(label?.title == nil ? " (\(verb))" : "")\(why)"
+            case .succeeded: "✓ \(outcome)"
+            case .skipped: "– \(outcome)"
+            case .failed: "✗ \(outcome)"
+            case .decided where verb == "choose": "◆ \(name)\(why)"
+            case .decided: "◆ \(name): \(result.word)\(result.reason.map { " – \($0)" } ?? "")"
+            case .finished: "■ \(name): \(result.word)"
+            }
+        let source = Self.isInstantaneous(verb) ? label?.source : nil
+        return Line(at: at, weight: result.kind == .failed ? .alarm : .main, text: text, source: source)
+    }
+
+    private static func isInstantaneous(_ verb: String) -> Bool {
+        verb == "finish" || PlanAction.evaluatingVerbs.contains(verb)
+    }
+
+    /// Returns the part of a reason that no earlier line has, after a colon.
+    package mutating func unseen(_ reason: String) -> String {
+        reason.isEmpty ? "" : self.narration.unseen(reason).map { ": \($0)" } ?? ""
+    }
+
+    private func name(of step: StepKey, on target: NodeName? = nil) -> String {
+        let iteration = self.narration.label(of: step)?.iteration
+        let place = target.flatMap { iteration?.hasPrefix("\($0) (") == true ? nil : " on \($0)" }
+        return self.narration.name(of: step) + (place ?? "")
+    }
+
+    /// Whether the step is shown by its key alone.
+    private func isPlain(_ step: StepKey) -> Bool {
+        self.name(of: step) == step.text
+    }
+
+    /// The step's name before a verb; a title is a sentence of its own, so it ends with a colon.
+    private func subject(_ step: StepKey) -> String {
+        self.isPlain(step) ? step.text : "\(self.name(of: step)):"
     }
 
     private func showsOutput(of effect: EffectID) -> Bool {
@@ -272,6 +326,11 @@ extension Timeline.Line {
     package func text(since start: Instant) -> String {
         let span = self.at.elapsed(since: start)
         return self.text(labelled: "T+\(span == .zero ? "0s" : span.rounded)", width: 11)
+    }
+
+    /// The line, followed by one detail for each line of its source.
+    package var withSource: [Timeline.Line] {
+        [self] + (self.source ?? "").split(separator: "\n").map { Self(at: self.at, weight: .detail, text: String($0)) }
     }
 
     /// The line formatted as `2026-11-21 03:42:10 UTC  text`.

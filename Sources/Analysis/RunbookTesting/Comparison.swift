@@ -57,13 +57,19 @@ struct Comparison {
 
     func rows(_ expectation: Expectation) -> [ComparisonRow] {
         var rows: [ComparisonRow] = []
+        let names = self.result.stepNames
         for (index, moment) in self.result.moments.enumerated() {
             rows += self.missingRows(at: index)
             guard moment.what.isShown else {
                 continue
             }
             let (mark, expected) = self.marks[index] ?? (.free, "")
-            rows.append(ComparisonRow(mark: mark, expected: expected, at: moment.at, happened: moment.what.text))
+            var text = moment.what.text
+            if case .entered(let key) = moment.what, let name = names[key] {
+                // A test names a step by its key.
+                text = "\(name) [\(key)]"
+            }
+            rows.append(ComparisonRow(mark: mark, expected: expected, at: moment.at, happened: text))
         }
         rows += self.missingRows(at: self.result.moments.count)
         let ending = self.result.endingWord

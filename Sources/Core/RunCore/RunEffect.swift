@@ -214,7 +214,7 @@ package struct Notice: Hashable, Sendable {
 
 /// An informational note for operators, such as the reason that something was skipped, refused, retried or ignored.
 package enum RunNote: Hashable, Sendable {
-    case entered(StepKey, verb: String, title: String?)
+    indirect case entered(StepKey, verb: String, label: StepLabel?)
     case left(StepKey, Outcome, reason: String?)
     case targetEnded(StepKey, NodeName?, Outcome, reason: String?)
     indirect case retrying(StepKey, NodeName?, attempt: Int, at: Instant, reason: String)

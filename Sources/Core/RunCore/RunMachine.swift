@@ -26,8 +26,9 @@ package struct RunMachine: Hashable, Sendable {
     /// Creates a machine.
     ///
     /// Pass `digest` if it is known or irrelevant. Otherwise it is computed when the first gate opens.
-    package init(binding: RunBinding, digest: String? = nil) {
-        self.context = RunContext(binding: binding, digest: digest)
+    /// A run that a released version started quotes expressions, whatever the `wording`.
+    package init(binding: RunBinding, digest: String? = nil, wording: Wording = .values) {
+        self.context = RunContext(binding: binding, digest: digest, wording: wording)
     }
 
     /// Creates a machine that records its work, so that a retry can be derived from its replay.

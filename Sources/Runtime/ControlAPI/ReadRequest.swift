@@ -4,7 +4,7 @@
 /// A request for the output of a command that changes nothing; a `nil` run is the newest that the caller may read.
 package enum ReadRequest: Hashable, Sendable, Codable {
     case runList(RunQuery, isJSON: Bool)
-    case timeline(run: String?, isBrief: Bool, isAbsolute: Bool, width: Int, isJSON: Bool)
+    case timeline(run: String?, isBrief: Bool, isAbsolute: Bool, showsExpressions: Bool, width: Int, isJSON: Bool)
     case runReport(run: String?, isJSON: Bool)
     /// A test file that reproduces a run.
     case runTest(run: String?, isJSON: Bool)

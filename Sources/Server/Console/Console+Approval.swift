@@ -59,7 +59,7 @@ extension Console {
             "count": gate.approvedBy.count, "approvedBy": gate.approvedBy.joined(separator: ", "),
             "deadline": Fields.time(gate.deadline), "worst": Fields.duration(gate.worstMilliseconds),
             "inputs": gate.inputs.map { Fields($0, in: form) }, "steps": gate.steps.map { Fields($0) },
-            "irreversible": gate.steps.filter(\.irreversible).map(\.step).joined(separator: ", "),
+            "irreversible": gate.steps.filter(\.irreversible).map { $0.title ?? $0.step }.joined(separator: ", "),
             "laterSteps": gate.laterSteps.flatMap { $0.isEmpty ? nil : $0.joined(separator: ", ") },
             "obstacle": gate.obstacle, "heading": gate.heading, "isApproval": gate.answers == nil,
             "answers": Self.buttons.filter { gate.answers?.contains($0.answer) ?? false }.map { button -> Fields in

@@ -53,7 +53,7 @@ extension Console {
         let (first, end) = (run.timeline.first?.number ?? run.timelineLength, run.timeline.last.map { $0.number + 1 })
         let gates = run.gates.map { gate -> Fields in
             [
-                "step": gate.step, "count": gate.approvedBy.count, "needed": gate.needed,
+                "step": gate.title, "count": gate.approvedBy.count, "needed": gate.needed,
                 "question": gate.answers == nil ? nil : gate.heading,
                 "address": "runs/\(id)/approval?step=\(gate.step.percentEncoded)",
             ]
@@ -69,7 +69,7 @@ extension Console {
             "omitted": run.omittedCommands > 0 ? run.omittedCommands : nil, "timeline": run.timeline.map { Fields($0) },
             "earlier": first > 0 ? max(0, first - Self.timelinePage) : nil,
             "later": end == run.timelineLength ? nil : end,
-            "graph": GraphLayout(graph, states: Self.stepStates(of: run)).fields,
+            "graph": GraphLayout(graph, states: Self.stepStates(of: run), iterations: run.iterations ?? [:]).fields,
             "mayCancel": run.summary.outcome == nil && may(.cancel),
             "isPaging": run.isPaging, "mayAcknowledge": may(.approve),
             "maySettle": may(.settle), "steering": Self.steering(of: run, for: principal),
@@ -101,7 +101,7 @@ extension Console {
     private static func fields(of command: CommandDetail, number: Int) -> Fields {
         let output = command.state == "succeeded" || command.stderr.isEmpty ? command.stdout : command.stderr
         return [
-            "number": number, "step": command.step, "host": command.target ?? "local",
+            "number": number, "step": command.title ?? command.step, "host": command.target ?? "local",
             "command": command.command.printableLines,
             "state": Fields.state(command.state), "result": command.result?.printableLines,
             "lastLine": output.split(whereSeparator: \.isNewline).last?.printable,

@@ -47,12 +47,16 @@ extension Fields {
     }
 
     init(_ line: TimelineLine) {
-        self = ["at": Fields.time(line.at), "weight": line.weight, "text": line.text.printableLines]
+        self = [
+            "at": Fields.time(line.at), "weight": line.weight, "text": line.text.printableLines,
+            "number": line.number, "source": line.source?.printableLines, "isHeading": line.text.hasPrefix("── "),
+        ]
     }
 
     init(_ step: StepOutline) {
         self = [
-            "name": step.step, "title": step.title, "effect": step.effect ?? step.verb,
+            "name": step.title ?? step.step, "id": step.step, "phase": step.phase,
+            "expressions": step.expressions?.joined(separator: "\n"), "effect": step.effect ?? step.verb,
             "irreversible": step.irreversible,
             "isMutating": step.effect != nil && step.effect != "reads", "isNested": step.depth > 0,
             "region": step.region == "main" ? nil : step.region, "lines": step.lines.joined(separator: "\n"),

@@ -12,6 +12,7 @@ package struct DOTDrawing {
     private var lines: [String] = []
 
     private static let labelWidth = 30
+    private static let choiceWidth = 20
     private static let arrowWidth = 26
 
     package init(of drawing: PlanDrawing) {
@@ -22,9 +23,9 @@ package struct DOTDrawing {
             "  node [fontname=\"Helvetica\", fontsize=11, style=filled, fillcolor=white, margin=\"0.12,0.06\"];",
             "  edge [fontname=\"Helvetica\", fontsize=9, arrowsize=0.7];",
         ]
-        self.draw(drawing.main, indent: 1)
+        self.draw(drawing.main.withPhases, indent: 1)
         for box in drawing.others {
-            self.drawFramed(box, indent: 1)
+            self.drawFramed(box.withPhases, indent: 1)
         }
         for arrow in drawing.arrows {
             self.draw(arrow)
@@ -76,8 +77,8 @@ package struct DOTDrawing {
 
     private static func attributes(of node: PlanDrawing.Node) -> String {
         func attributes(_ shape: String, _ word: String, _ colour: String, _ more: String = "") -> String {
-            var lines = [node.name]
-            for text in [node.title].compactMap({ $0 }) + node.remarks {
+            var lines: [String] = []
+            for text in [node.title ?? node.name] + node.remarks {
                 lines += text.wrapped(to: Self.labelWidth)
             }
             if word != node.name {
@@ -97,7 +98,10 @@ package struct DOTDrawing {
         case .manualStep: return attributes("parallelogram", "confirm", "#fff2a8", "")
         case .gate(let needed): return attributes("hexagon", "approve: \(needed)", "#fff2a8", ", penwidth=2")
         case .choice:
-            return "shape=diamond, label=\(Self.quoted(node.name)), fillcolor=\"#f0e6fa\", margin=\"0.02,0.02\""
+            let lines = ([node.title ?? node.name] + node.remarks).flatMap { $0.wrapped(to: Self.choiceWidth) }
+            return "shape=diamond, label=\(Self.quoted(lines)), fillcolor=\"#f0e6fa\", margin=\"0.02,0.02\""
+        case .escalation:
+            return "shape=oval, label=\(Self.quoted(node.name)), fillcolor=\"#d9d9d9\", fontsize=9, height=0.3"
         case .loop(let elements):
             return attributes("box3d", "for each \(elements.shortened(to: Self.labelWidth))", "#e6e6e6")
         case .call(let runbook, let effects):
@@ -111,7 +115,9 @@ package struct DOTDrawing {
         case .plain(let verb): return attributes("box", verb, "#ffffff")
         case .end(let outcome):
             let bold = outcome == .succeeded ? ", penwidth=2" : ""
-            let lines = node.name == outcome.rawValue ? [node.name] : [node.name, "[\(outcome.rawValue)]"]
+            let lines =
+                (node.title ?? node.name) == outcome.rawValue
+                ? [node.name] : (node.title ?? node.name).wrapped(to: Self.labelWidth) + ["[\(outcome.rawValue)]"]
             return "shape=oval, label=\(Self.quoted(lines)), fillcolor=\"#d9d9d9\"\(bold)"
         }
     }

@@ -10,9 +10,9 @@ package struct MermaidDrawing {
     private var lines: [String] = ["flowchart TD"]
 
     package init(of drawing: PlanDrawing) {
-        self.draw(drawing.main, indent: 1)
+        self.draw(drawing.main.withPhases, indent: 1)
         for box in drawing.others {
-            self.drawFramed(box, indent: 1)
+            self.drawFramed(box.withPhases, indent: 1)
         }
         for arrow in drawing.arrows {
             self.draw(arrow)
@@ -73,7 +73,8 @@ package struct MermaidDrawing {
         case .act(let effect): return "\(id)[[\(label("run: \(effect.rawValue)"))]]:::act"
         case .manualStep: return "\(id)[/\(label("confirm"))/]:::gate"
         case .gate(let needed): return "\(id){{\(label("approve: \(needed)"))}}:::gate"
-        case .choice: return "\(id){\(label("choose"))}"
+        case .choice(let verb): return "\(id){\(label(verb))}"
+        case .escalation: return "\(id)([\"\(node.name)\"])"
         case .loop(let elements): return "\(id)[/\(label("for_each \(elements)"))/]"
         case .call(let runbook, let effects):
             let words =

@@ -15,6 +15,8 @@ extension PlanDrawing {
         package let isMutating: Bool
         package let depth: Int
         package let section: String
+        package let phases: [String]
+        package let remarks: [String]
     }
 
     /// The nodes in the order of the runbook, with nested steps after the step that contains them.
@@ -23,11 +25,17 @@ extension PlanDrawing {
     }
 
     package var edges: [(from: String, to: String, label: String, isFailure: Bool)] {
-        self.arrows.map { ($0.from, $0.to, $0.label, $0.kind == .failure) }
+        let shown = Set(self.rows.map(\.id))
+        return self.arrows.filter { shown.contains($0.to) }.map { ($0.from, $0.to, $0.label, $0.kind == .failure) }
     }
 
-    private static func rows(of box: Box, depth: Int, section: String) -> [Row] {
+    private static func rows(of box: Box, depth: Int, section: String, phases: [String] = []) -> [Row] {
         box.nodes.flatMap { node -> [Row] in
+            if case .escalation = node.kind {
+                return []
+            }
+            // In a list, an escalation is a remark instead of a row of its own.
+            let escalations = box.arrows.filter { $0.to == "\(node.id)_Escalated" }.map { "escalates if \($0.label)" }
             let (kind, isMutating) = Self.describe(node.kind)
             let row = Row(
                 id: node.id,
@@ -36,11 +44,13 @@ extension PlanDrawing {
                 kind: kind,
                 isMutating: isMutating,
                 depth: depth,
-                section: section
+                section: section,
+                phases: phases + node.phases,
+                remarks: node.remarks + escalations
             )
             let entered = box.arrows.filter { $0.kind == .inside && $0.from == node.id }.map(\.to)
             let nested = box.boxes.filter { inner in entered.contains { $0 == inner.nodes.first?.id } }
-            return [row] + nested.flatMap { Self.rows(of: $0, depth: depth + 1, section: section) }
+            return [row] + nested.flatMap { Self.rows(of: $0, depth: depth + 1, section: section, phases: row.phases) }
         }
     }
 
@@ -50,11 +60,11 @@ extension PlanDrawing {
         case .act(let effect): (effect.rawValue, true)
         case .gate: ("approve", false)
         case .manualStep: ("confirm", false)
-        case .choice: ("choose", false)
+        case .choice(let verb): (verb, false)
         case .loop: ("for_each", false)
         case .call(_, let effects): ("call", !effects.isEmpty)
         case .notify: ("notify", false)
-        case .end: ("end", false)
+        case .end, .escalation: ("end", false)
         }
     }
 }

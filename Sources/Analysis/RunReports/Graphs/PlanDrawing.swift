@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunCore
 package import RunPlan
 import RunVocabulary
 
@@ -9,6 +10,8 @@ package struct PlanDrawing {
     struct Box {
         let id: String
         let title: String
+        /// The phases of the step that contains it.
+        var phases: [String] = []
         var nodes: [Node] = []
         var boxes: [Box] = []
         var arrows: [Arrow] = []
@@ -24,6 +27,7 @@ package struct PlanDrawing {
         /// The step's condition and descriptions of its undo, its cleanup and its questions.
         var remarks: [String] = []
         let kind: Kind
+        var phases: [String] = []
     }
 
     /// The kind of a node, which determines its shape.
@@ -32,7 +36,9 @@ package struct PlanDrawing {
         case act(EffectClass)
         case gate(needed: Int)
         case manualStep
-        case choice
+        case choice(verb: String)
+        /// The end of a run that a condition escalates.
+        case escalation
         case loop(of: String)
         /// A call, with the effects of the called runbook's steps in order of increasing severity.
         case call(runbook: String, effects: [EffectClass])
@@ -68,9 +74,10 @@ package struct PlanDrawing {
     /// They are written last, because both formats place a step in the box where an arrow names it.
     var arrows: [Arrow] { ([self.main] + self.others).flatMap(\.allArrows) }
 
-    package init(of plan: Plan) {
+    /// Creates the graph; with `showsExpressions`, conditions appear as they are written.
+    package init(of plan: Plan, showsExpressions: Bool = false) {
         self.title = plan.title
-        var drawer = Drawer(plan: plan)
+        var drawer = Drawer(plan: plan, showsExpressions: showsExpressions)
         self.main = drawer.box(Plan.main, title: plan.runbook, loop: nil)
         self.others = [("on_failure", plan.onFailure), ("finally", plan.finally)].compactMap { name, region in
             region.map { drawer.box($0, title: name, loop: nil) }
@@ -80,12 +87,14 @@ package struct PlanDrawing {
 
 private struct Drawer {
     let plan: Plan
+    let showsExpressions: Bool
     private var boxCount = 0
 
     /// The maximum length of a condition on an arrow.
     private static let labelLimit = 60
 
-    package init(plan: Plan) {
+    package init(plan: Plan, showsExpressions: Bool) {
+        self.showsExpressions = showsExpressions
         self.plan = plan
     }
 
@@ -97,29 +106,47 @@ private struct Drawer {
         var box = PlanDrawing.Box(id: "box\(self.boxCount)", title: title)
         let states = self.plan[region].states
         var hasEnd = false
-        for state in states {
+        for state in states where state.origin != .implied {
             let id = state.step.text
+            let (phases, arrows) = (state.phases ?? [], state.arrows(showsExpressions: self.showsExpressions))
+            // Arrows from all steps into one implied escalation would hide the rest of the graph.
+            let escalating = arrows.filter { arrow in
+                if case .state(let index) = arrow.destination { states[index].origin == .implied } else { false }
+            }
+            let causes = escalating.map(\.label).filter { !$0.isEmpty }.joined(separator: ", ")
+            let remark = escalating.map { $0.label.isEmpty ? "then escalates" : "escalates if \($0.label)" }
             box.nodes.append(
                 PlanDrawing.Node(
                     id: id,
                     name: id,
-                    title: state.title,
-                    remarks: self.remarks(on: state),
-                    kind: self.kind(of: state.action)
+                    title: state.shownTitle,
+                    remarks: self.remarks(on: state) + (state.check == nil ? remark : []),
+                    kind: self.kind(of: state.action),
+                    phases: phases
                 )
             )
+            if state.check != nil, !escalating.isEmpty {
+                let end = "\(id)_Escalated"
+                box.nodes.append(
+                    PlanDrawing.Node(id: end, name: "escalated", title: nil, kind: .escalation, phases: phases)
+                )
+                box.arrows.append(PlanDrawing.Arrow(from: id, to: end, label: causes, kind: .failure))
+            }
             for (title, inner) in self.nestedRegions(of: state) {
-                box.boxes.append(self.box(inner, title: title, loop: id))
+                var nested = self.box(inner, title: title, loop: id)
+                nested.phases = phases
+                box.boxes.append(nested)
                 if let first = self.plan[inner].states.first {
                     box.arrows.append(PlanDrawing.Arrow(from: id, to: first.step.text, label: "", kind: .inside))
                 }
             }
         }
-        for state in states {
-            for arrow in state.arrows {
+        for state in states where state.origin != .implied {
+            for arrow in state.arrows(showsExpressions: self.showsExpressions) {
                 let target: String
                 var kind = arrow.isProblem ? PlanDrawing.Arrow.Kind.failure : .forward
                 switch arrow.destination {
+                case .state(let index) where states[index].origin == .implied: continue
                 case .state(let index): target = states[index].step.text
                 case .end:
                     if let loop {
@@ -145,13 +172,15 @@ private struct Drawer {
     }
 
     private func remarks(on state: PlanState) -> [String] {
-        let when = state.when.map { "when \($0.text.shortened(to: Self.labelLimit))" }
+        let when = state.when.map { "when \(($0.paraphrase ?? "its condition holds").shortened(to: Self.labelLimit))" }
+        let conditions =
+            self.showsExpressions ? state.expressionLines.filter { !$0.hasPrefix("branch:") } : when.map { [$0] } ?? []
         let undo = state.undo.map { "its undo \(self.effects(in: [$0]).last?.rawValue ?? EffectClass.reads.rawValue)" }
         let cleanup = state.cleanup.map {
             "its cleanup \(self.effects(in: [$0]).last?.rawValue ?? EffectClass.reads.rawValue)"
         }
         let asks = (state.asks ?? []).map { "if \($0.outcomes.first?.rawValue ?? ""), asks \($0.from.text)" }
-        return [when, undo, cleanup].compactMap { $0 } + asks
+        return conditions + [undo, cleanup].compactMap { $0 } + asks
     }
 
     private func kind(of action: PlanAction) -> PlanDrawing.Kind {
@@ -165,8 +194,9 @@ private struct Drawer {
         case .call(let call): .call(runbook: call.runbook, effects: self.effects(in: action.regions))
         case .approve(let gate): .gate(needed: gate.needed)
         case .confirm: .manualStep
-        case .choose: .choice
-        case .forEach(let loop): .loop(of: "\(loop.name) in \(loop.elements.text.shortened(to: Self.labelLimit))")
+        case .choose: .choice(verb: action.verb)
+        case .forEach(let loop):
+            .loop(of: loop.name + (loop.elements.noun.map { " in \($0.shortened(to: Self.labelLimit))" } ?? ""))
         case .notify: .notify
         case .set, .pause: .plain(verb: action.verb)
         case .finish(let outcome, _): .end(outcome)
@@ -211,14 +241,20 @@ extension PlanState {
     /// The state's transitions with their labels.
     ///
     /// Outcomes with the same destination share an arrow.
-    var arrows: [DrawnRoute] {
+    func arrows(showsExpressions: Bool) -> [DrawnRoute] {
         switch self.action {
         case .finish:
             return self.when == nil
                 ? [] : [DrawnRoute(destination: self.routes.succeeded, label: "skipped", isProblem: false)]
+        case .choose(let action) where action.form != nil:
+            return action.branches.map { DrawnRoute(destination: $0.next, label: "yes", isProblem: false) } + [
+                DrawnRoute(destination: action.otherwise, label: "no", isProblem: action.form == .ensure),
+                DrawnRoute(destination: action.ifUnknown ?? .fail, label: "unknown", isProblem: true),
+            ]
         case .choose(let action):
-            var arrows = action.branches.map {
-                DrawnRoute(destination: $0.next, label: $0.when.text.shortenedInside(to: 140), isProblem: false)
+            var arrows = action.branches.enumerated().map { index, branch in
+                let words = showsExpressions ? branch.when.text : branch.when.paraphrase ?? "when \(index + 1)"
+                return DrawnRoute(destination: branch.next, label: words.shortenedInside(to: 140), isProblem: false)
             }
             arrows.append(DrawnRoute(destination: action.otherwise, label: "otherwise", isProblem: false))
             if let unknown = action.ifUnknown {

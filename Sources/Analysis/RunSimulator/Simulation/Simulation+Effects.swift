@@ -31,7 +31,8 @@ extension Simulation {
             // A successful run may still hold the reason for an earlier branch, which is not the reason for its
             // success.
             let why = reason.isEmpty || outcome == .succeeded ? "" : ": \(reason)"
-            self.note(.end, outcome.rawValue + why)
+            let rest = why.isEmpty ? "" : self.unseen(reason)
+            self.note(.end, outcome.rawValue + why, shown: outcome.rawValue + rest)
             self.endRun(.ended(outcome, reason: reason))
         }
     }
@@ -164,7 +165,8 @@ extension Simulation {
     private mutating func notify(_ notice: Notice) {
         let channels = notice.channels.joined(separator: ", ")
         self.trace(.notified(notice.channels, notice.severity, notice.message))
-        self.note(.notice, step: notice.step, "\(notice.severity.rawValue) to \(channels): \(notice.message)")
+        let (head, abridged) = ("\(notice.severity.rawValue) to \(channels): ", self.narration.abridged(notice.message))
+        self.note(.notice, step: notice.step, head + notice.message, shown: head + abridged)
         self.queue.add(
             .notified(notice),
             at: self.now + min(self.generator.length(in: self.scenario.durations.notice), Notice.maxDeliveryTime)
@@ -175,26 +177,38 @@ extension Simulation {
 
     private mutating func record(_ note: RunNote) {
         switch note {
-        case .entered(let key, let verb, let title): self.enter(key, verb, title)
+        case .entered(let key, let verb, let label): self.enter(key, verb, label)
         case .left(let key, let outcome, let reason): self.leave(key, outcome, reason)
         case .targetEnded(let key, let target, let outcome, let reason):
             let why = reason.map { ": \($0)" } ?? ""
-            self.note(.act, step: key, target: target, "\(outcome.rawValue)\(why)")
+            self.note(.act, step: key, target: target, outcome.rawValue + why, shown: outcome.rawValue + why)
+            if let reason, ![.succeeded, .skipped, .cancelled].contains(outcome) {
+                self.narration.show(reason, of: target)
+            }
         case .retrying(let key, let target, let attempt, let moment, let reason):
             let wait = moment.elapsed(since: self.now).rounded
             self.note(.note, step: key, target: target, "attempt \(attempt) in \(wait) (last attempt: \(reason))")
-        // The wait was already described when the step was entered.
+        case .waiting(let key, _, let reason) where self.verbs[key]?.verb == "wait":
+            self.note(.note, step: key, "waiting: \(reason)")
         case .waiting: break
-        case .halted(let key, let reason): self.note(.note, step: key, "stopping early: \(reason)")
-        case .cleanupStopped(let key, let reason, _): self.note(.note, step: key, "escalating: \(reason)")
-        case .chose(let key, let branch): self.choice = (key, branch)
+        case .halted(let key, let reason):
+            let rest = self.unseen(reason)
+            self.note(.note, step: key, "stopping early: \(reason)", shown: "stopping early\(rest)")
+        case .cleanupStopped(let key, let reason, _):
+            let rest = self.unseen(reason)
+            self.note(.note, step: key, "escalating: \(reason)", shown: "escalating\(rest)")
+        case .chose(let key, let branch):
+            self.choice = (key, branch)
+            self.narration.choose(branch, at: key)
         case .voteCounted(let key, let vote, _, _) where !vote.decision.isAboutApproval:
             self.note(.gate, step: key, vote.decision.text(by: vote.person.text) + vote.inputsText)
         case .voteCounted(let key, let vote, let have, let needed):
             self.note(.gate, step: key, "\(vote.person) approves\(vote.inputsText) (\(have) of \(needed))")
         case .inDoubt(let key, let target, let reason):
             self.note(.note, step: key, target: target, "in doubt: \(reason)")
-        case .stopping(let reason): self.note(.note, "stopping: \(reason)")
+        case .stopping(let reason):
+            self.narration.show(reason)
+            self.note(.note, "stopping: \(reason)", shown: "stopping: \(reason)")
         case .ignored(let ignored): self.record(ignored)
         case .leftBehind(let leftovers): self.note(.note, "left behind: \(leftovers.text)")
         case .tookDown, .returned, .paused, .unpaused, .reused: break
@@ -209,50 +223,52 @@ extension Simulation {
         }
     }
 
-    private mutating func enter(_ key: StepKey, _ verb: String, _ title: String?) {
-        if let choice = self.choice {
-            self.choice = nil
-            self.note(.step, step: choice.step, "goes to \(key), because \(choice.because)")
+    private mutating func unseen(_ reason: String) -> String {
+        self.narration.unseen(reason).map { ": \($0)" } ?? ""
+    }
+
+    private mutating func enter(_ key: StepKey, _ verb: String, _ label: StepLabel?) {
+        for heading in label.map({ self.narration.enter($0) }) ?? [] {
+            self.note(.step, heading)
         }
         self.path.append(key)
         self.reportAssumedOutputs(readBy: key)
         self.trace(.entered(key))
         self.verbs[key] = (verb, self.now)
+        let title = label?.state.title
         switch verb {
         // These verbs produce their own timeline lines.
         case "choose", "if", "ensure", "notify", "finish", "set": break
         case "run" where title == nil, "file" where title == nil: break
-        case "wait" where title == nil: self.note(.step, step: key, self.awaited(at: key))
+        case "wait" where title == nil: self.note(.step, step: key, "waits")
         case "probe" where title == nil: self.note(.step, step: key, "probes")
         case "pause" where title == nil: self.note(.step, step: key, "pauses")
-        default: self.note(.step, step: key, title ?? verb)
+        // The title is the name at the start of the line.
+        default: self.note(.step, step: key, title ?? verb, shown: title.map { _ in "" })
         }
-    }
-
-    private func awaited(at key: StepKey) -> String {
-        for (_, state) in self.plan.states where state.step == key.stepName {
-            if case .wait(let action) = state.action {
-                return "waits until '\(action.until.text)'"
-            }
-        }
-        return "waits"
     }
 
     private mutating func leave(_ key: StepKey, _ outcome: Outcome, _ reason: String?) {
         let entered = self.verbs.removeValue(forKey: key)
-        let chosen = self.choice?.step == key ? self.choice?.because : nil
+        let chosen = self.choice.take().flatMap { $0.step == key ? $0.because : nil }
         self.trace(.left(key, outcome, chosen: chosen, isAnswered: self.isHandlingVote))
         if outcome == .skipped, let last = self.timeline.last, last.step == key, last.kind == .step {
             self.timeline.removeLast()
         }
+        guard let result = self.narration.leave(key, outcome, reason: reason) else {
+            return
+        }
         let why = reason.map { ": \($0)" } ?? ""
-        switch (outcome, entered?.verb) {
+        switch (result.kind, entered?.verb) {
         case (.succeeded, "wait"):
             let length = self.now.elapsed(since: entered?.since ?? self.now).rounded
             self.note(.step, step: key, "condition met after \(length)")
         case (.succeeded, "approve"): self.note(.gate, step: key, reason ?? "granted")
-        case (.succeeded, _): break
-        default: self.note(.step, step: key, "\(outcome.rawValue)\(why)")
+        case (.succeeded, "ensure"): self.note(.step, step: key, "yes\(why)")
+        case (.succeeded, _), (.finished, _): break
+        case (.decided, _): self.note(.step, step: key, result.word + why)
+        case (.skipped, _), (.failed, _):
+            self.note(.step, step: key, result.word + why, shown: result.word + (result.reason.map { ": \($0)" } ?? ""))
         }
     }
 }

@@ -79,7 +79,8 @@ extension Simulation {
         let node = self.watches[index].node(of: change.instance).map { " for \($0)" } ?? ""
         switch (last, change.finding) {
         case (_, .holding):
-            self.note(.trigger, "'\(trigger.condition.text)' is true\(node); pending for \(trigger.holdsFor)")
+            let values = self.watches[index].valuesText(of: change.instance)
+            self.note(.trigger, "true\(node), pending for \(trigger.holdsFor)\(values)")
         case (.holding, .quiet): self.note(.trigger, "the condition is no longer true\(node)")
         case (.holding, .unknown(let reason)): self.note(.trigger, "the condition became unknown\(node): \(reason)")
         default: break

@@ -105,6 +105,8 @@ package struct Simulation {
     private(set) var isHandlingVote = false
     var verbs: [StepKey: (verb: String, since: Instant)] = [:]
     /// The decision of a `choose`, kept until its destination step is entered.
+    var narration = Narration()
+    var wording = Wording.values
     var choice: (step: StepKey, because: String)?
     private(set) var ending: SimulationResult.Ending?
     private var isRunaway = false
@@ -149,7 +151,8 @@ package struct Simulation {
     /// Simulates one run.
     ///
     /// `given` holds parameter texts by name, which override the scenario's. The client impact is measured only on
-    /// request. Skipping idle monitoring rounds affects only the speed.
+    /// request. Skipping idle monitoring rounds affects only the speed. With `quotesExpressions`, reasons have the
+    /// text of released versions.
     ///
     /// - Returns: The result and any diagnostics. There is no result if the parameters are invalid.
     package static func run(
@@ -158,7 +161,8 @@ package struct Simulation {
         seed: UInt64,
         given: [String: String] = [:],
         countsToll: Bool = false,
-        skipsIdleRounds: Bool = true
+        skipsIdleRounds: Bool = true,
+        quotesExpressions: Bool = false
     ) -> (result: SimulationResult?, diagnostics: [Diagnostic]) {
         var (prepared, diagnostics) = self.prepare(plan, in: scenario, seed: seed, given: given)
         guard var simulation = prepared.take() else {
@@ -166,6 +170,7 @@ package struct Simulation {
         }
         simulation.impact = countsToll ? ClientImpact() : nil
         simulation.skipsIdleRounds = skipsIdleRounds
+        simulation.wording = quotesExpressions ? .expressions : .values
         simulation.walk()
         simulation.settleCluster()
         diagnostics += simulation.problem.map { [$0] } ?? []
@@ -346,7 +351,8 @@ package struct Simulation {
             inventory: self.clusterState.inventory.withPlaceholderClusters(of: plan),
             requestedBy: "selfheal"
         )
-        self.machine = RunMachine(binding: binding)
+        self.machine = RunMachine(binding: binding, wording: self.wording)
+        self.narration = Narration()
         self.admission = self.makeAdmission(for: binding)
         self.handle(.started(at: self.now))
     }
@@ -385,9 +391,12 @@ package struct Simulation {
         _ kind: TimelineEntry.Kind,
         step: StepKey? = nil,
         target: NodeName? = nil,
-        _ text: String
+        _ text: String,
+        shown: String? = nil
     ) {
-        self.timeline.append(TimelineEntry(at: self.now, kind, step: step, target: target, text))
+        var entry = TimelineEntry(at: self.now, kind, step: step, target: target, text)
+        (entry.label, entry.shown) = (step.flatMap(self.narration.label), shown)
+        self.timeline.append(entry)
     }
 
     mutating func trace(_ what: SimulationResult.Moment.What) {

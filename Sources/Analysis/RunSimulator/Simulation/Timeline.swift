@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Escalations
+import RunCore
 package import RunVocabulary
 
 /// One line of a simulation's timeline.
@@ -31,6 +32,9 @@ package struct TimelineEntry: Hashable, Sendable {
     package var step: StepKey?
     package var target: NodeName?
     package var text: String
+    var label: StepLabel?
+    /// The text for people if it has a reason, without the parts that an earlier entry has.
+    var shown: String?
 
     package init(at moment: Instant, _ kind: Kind, step: StepKey? = nil, target: NodeName? = nil, _ text: String) {
         self.at = moment
@@ -129,6 +133,15 @@ package struct SimulationResult: Hashable, Sendable {
         if case .ended(let outcome, _) = self.ending { outcome } else { nil }
     }
 
+    /// The titles and iterations of the steps that have more of a name than their key.
+    package var stepNames: [StepKey: String] {
+        var names: [StepKey: String] = [:]
+        for label in self.timeline.lazy.compactMap(\.label) where names[label.key] == nil {
+            names[label.key] = label.name == label.key.text ? nil : label.name
+        }
+        return names
+    }
+
     package var harms: [TimelineEntry] {
         self.timeline.filter { $0.kind == .harm }
     }
@@ -185,11 +198,22 @@ extension SimulationResult {
 extension SimulationResult {
     /// The timeline in aligned columns, one event a line, and how it ended.
     package var text: String {
+        self.text(showsExpressions: false)
+    }
+
+    /// The same, optionally with the key and the expressions of each step after its first line.
+    package func text(showsExpressions: Bool) -> String {
+        var introduced: Set<StepKey> = []
         let moments = self.timeline.map { "T+\($0.at.sinceStart)" }
         let width = moments.map(\.count).max() ?? 0
         var lines = zip(moments, self.timeline).map { moment, entry in
             let kind = entry.kind.label.padded(to: TimelineEntry.Kind.labelWidth)
-            return "\(moment.padded(to: width))  \(kind)  \(entry.line)"
+            let line = "\(moment.padded(to: width))  \(kind)  \(entry.line)"
+            guard showsExpressions, let label = entry.label, introduced.insert(label.key).inserted else {
+                return line
+            }
+            let margin = "\n" + "".padded(to: width + kind.count + 8)
+            return line + margin + label.source.replacing("\n", with: margin)
         }
         lines.append("")
         lines += self.assumptions.map { "assumed: \($0)" }
@@ -234,9 +258,9 @@ extension RunOutcome {
 extension TimelineEntry {
     fileprivate var line: String {
         let subject = self.target.map { "\($0): " } ?? ""
-        let step = self.step.map { "\($0)  " } ?? ""
-        let text = self.text.onOneLine
-        return "\(step)\(subject)\(self.kind.isMessage ? text : text.shortened)"
+        let name = self.label?.name ?? self.step?.text
+        let text = self.shown?.onOneLine ?? (self.kind.isMessage ? self.text.onOneLine : self.text.onOneLine.shortened)
+        return [name ?? "", subject + text].filter { !$0.isEmpty }.joined(separator: "  ")
     }
 }
 

@@ -23,7 +23,7 @@ struct SimulatedReplay {
 
     init(_ setting: SearchSetting, clusterState: AbstractCluster) {
         self.setting = setting
-        self.runState = RunSearchState(setting.binding)
+        self.runState = RunSearchState(setting.binding, wording: setting.view.wording)
         let initialStates = setting.rules.kinds.enumerated().map { index, kind in
             let isBehind =
                 clusterState[index].phase == .down

@@ -10,6 +10,9 @@ import RunVocabulary
 struct TraceReplay {
     private let explorer: Explorer
     private var runState: RunSearchState
+    /// A copy of the run whose reasons show values, which the search does not compute.
+    private var narrator: RunMachine
+    private var narration = Narration()
     private var clusterState: AbstractCluster
     private(set) var simulated: SimulatedReplay
     private(set) var lines: [Trace.Line] = []
@@ -23,7 +26,8 @@ struct TraceReplay {
 
     init(_ explorer: Explorer, clusterState: AbstractCluster) {
         self.explorer = explorer
-        self.runState = RunSearchState(explorer.setting.binding)
+        self.runState = RunSearchState(explorer.setting.binding, wording: explorer.setting.view.wording)
+        self.narrator = RunMachine(binding: explorer.setting.binding, digest: "verified")
         self.clusterState = clusterState
         self.simulated = SimulatedReplay(explorer.setting, clusterState: clusterState)
         let unhealthiness = explorer.setting.rules.kinds.indices.compactMap {
@@ -85,7 +89,7 @@ struct TraceReplay {
             self.stretch = self.runState.now.milliseconds - passing.milliseconds
         }
         self.findings += self.runState.findings
-        for note in self.runState.notes {
+        for case .note(let note) in (try? self.narrator.handle(event)) ?? [] {
             self.narrate(note)
         }
     }
@@ -228,7 +232,7 @@ struct TraceReplay {
         case .limit: self.addLine("the step times out", line: self.openLine, importance: 3)
         case .deadline(let index):
             let step = self.runState.clocks.deadlines[index].step
-            let whose = step.map { "the deadline of '\($0)'" } ?? "the run's deadline"
+            let whose = step.map { "the deadline of '\(self.narration.name(of: $0))'" } ?? "the run's deadline"
             self.addLine("\(whose) passes", line: step.flatMap { self.line(of: $0) }, importance: 5)
         case .settled(_, let happened):
             self.addLine(
@@ -284,16 +288,41 @@ struct TraceReplay {
 
     private mutating func narrate(_ note: RunNote) {
         switch note {
-        case .entered(let key, let verb, _):
-            self.path.append(key.stepName)
+        case .entered(let key, let verb, let label):
             self.entered[key] = self.now
-            let importance = PlanAction.evaluatingVerbs.union(["notify", "finish", "pause"]).contains(verb) ? 0 : 1
-            self.addLine("\(verb) '\(key)'", line: self.line(of: key), importance: importance)
-        case .left(let key, let outcome, let reason) where ![.succeeded, .skipped].contains(outcome):
-            let why = reason.map { ": \($0.prefix(120))" } ?? ""
-            self.addLine("'\(key)' \(outcome.rawValue)\(why)", line: self.line(of: key), importance: 3)
-        case .left(let key, .skipped, _): self.addLine("'\(key)' is skipped", line: self.line(of: key), importance: 1)
-        case .left, .targetEnded, .retrying, .waiting, .halted, .cleanupStopped, .chose, .voteCounted, .inDoubt,
+            for heading in label.map({ self.narration.enter($0) }) ?? [] {
+                self.addLine(heading, line: self.line(of: key), importance: 1)
+            }
+            guard label?.state.origin != .implied else {
+                return
+            }
+            self.path.append(key.stepName)
+            // The line of a condition is that of its result.
+            if label?.state.check == nil {
+                let importance = PlanAction.evaluatingVerbs.union(["notify", "finish", "pause"]).contains(verb) ? 0 : 1
+                self.addLine(
+                    "\(verb) '\(self.narration.name(of: key))'",
+                    line: self.line(of: key),
+                    importance: importance
+                )
+            }
+        case .chose(let key, let branch): self.narration.choose(branch, at: key)
+        case .left(let key, let outcome, let reason):
+            let (name, line) = ("'\(self.narration.name(of: key))'", self.line(of: key))
+            let result = self.narration.leave(key, outcome, reason: reason)
+            let why = result?.reason.map { ": \($0.count > 160 ? $0.prefix(159) + "…" : $0[...])" } ?? ""
+            if outcome == .skipped {
+                self.addLine("\(name) is skipped\(why)", line: line, importance: 1)
+            } else if outcome != .succeeded {
+                self.addLine("\(name) \(outcome.rawValue)\(why)", line: line, importance: 3)
+            } else if let result, self.narration.label(of: key)?.state.check != nil {
+                self.addLine(
+                    "\(name): \(result.kind == .decided ? result.word : "yes")\(why)",
+                    line: line,
+                    importance: 2
+                )
+            }
+        case .targetEnded, .retrying, .waiting, .halted, .cleanupStopped, .voteCounted, .inDoubt,
             .stopping, .ignored, .tookDown, .returned, .leftBehind, .paused, .unpaused, .reused:
             break
         }

@@ -308,11 +308,12 @@ extension Property {
 }
 
 extension PlanProperty {
-    /// The property in runbook syntax.
+    /// The property in English, with its condition as it is written if that is too complex.
     package var text: String {
         switch self {
-        case .neverStep(let step, let condition): "never '\(step)' unless \(condition.text)"
-        case .neverInTruth(let step, let condition): "never '\(step)' unless \(condition.text) in the actual cluster"
+        case .neverStep(let step, let condition): "never '\(step)' unless \(condition.paraphrase ?? condition.text)"
+        case .neverInTruth(let step, let condition):
+            "never '\(step)' unless \(condition.paraphrase ?? condition.text) in the actual cluster"
         case .neverTogether(let steps): "never together: \(steps.map(\.text).joined(separator: ", "))"
         case .before(let first, let then): "'\(first)' before '\(then)'"
         case .atMost(let count, let selection): "the run takes down at most \(count) of '\(selection)'"

@@ -66,7 +66,7 @@ struct Explorer: Sendable {
         with runner: @escaping ParallelRunner,
         while shouldContinue: @escaping @Sendable () -> Bool
     ) {
-        let runState = RunSearchState(self.setting.binding)
+        let runState = RunSearchState(self.setting.binding, wording: self.setting.view.wording)
         let stateTables = self.parts.map { RunStateTable($0) }
         // Release the references, so that the shards are mutated in place.
         self.parts = []

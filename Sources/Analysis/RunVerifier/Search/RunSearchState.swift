@@ -66,8 +66,8 @@ struct RunSearchState: Sendable {
         let hasHappened: Bool
     }
 
-    init(_ binding: RunBinding) {
-        self.machine = RunMachine(binding: binding, digest: "verified")
+    init(_ binding: RunBinding, wording: Wording = .values) {
+        self.machine = RunMachine(binding: binding, digest: "verified", wording: wording)
         self.memory = PropertyMonitor()
     }
 

@@ -56,9 +56,13 @@ extension Coverage {
             exempted.isEmpty ? nil : "\(exempted.count) excluded", never.isEmpty ? nil : "not covered:",
         ]
         let head = "\(self.plan.source): \(counts.compactMap { $0 }.joined(separator: ", "))"
+        let titled = self.plan.states.compactMap { _, state in state.title.map { ((state.place, state.step), $0) } }
         return [head]
             + never.map { transition in
-                "  \(self.plan.source):\(transition.place.line): \(transition.step), \(transition.exit.text)"
+                // An exclusion names a step by its id.
+                let title = titled.first { $0.0 == (transition.place, transition.step) }?.1
+                let name = title.map { "\($0) [\(transition.step)]" } ?? transition.step.text
+                return "  \(self.plan.source):\(transition.place.line): \(name), \(transition.exit.text)"
                     + " → \(transition.destination)"
             }
     }

@@ -120,7 +120,8 @@ private struct FalseClauseSearch {
 }
 
 extension CELNode {
-    fileprivate var isConstant: Bool {
+    /// Whether it reads no variable.
+    package var isConstant: Bool {
         switch self.kind {
         case .global, .local, .path: false
         default: self.children.allSatisfy(\.isConstant)

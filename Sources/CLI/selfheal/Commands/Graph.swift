@@ -31,6 +31,9 @@ struct Graph: AsyncParsableCommand {
     @Option(help: "The output format.")
     var format = Format.mermaid
 
+    @Flag(help: "Show conditions as they are written.")
+    var expressions = false
+
     /// The maximum number of steps.
     ///
     /// Graphviz needs seconds for thousands, and such a drawing is unreadable.
@@ -39,7 +42,7 @@ struct Graph: AsyncParsableCommand {
 
     func run() async throws {
         let plan = try RunbookFile.loadOrExit(self.file)
-        let drawing = PlanDrawing(of: plan)
+        let drawing = PlanDrawing(of: plan, showsExpressions: self.expressions)
         switch self.format {
         case .mermaid: Terminal.output(MermaidDrawing(of: drawing).text)
         case .dot: Terminal.output(DOTDrawing(of: drawing).text)

@@ -244,7 +244,7 @@ extension RunReport {
     /// Each step with its outcome and time.
     var steps: [String] {
         self.reportLines.compactMap { line in
-            line.hasPrefix("✓ ") || line.hasPrefix("✗ ") ? line : nil
+            ["✓ ", "✗ ", "◆ ", "── "].contains(where: line.hasPrefix) ? line : nil
         }
     }
 
@@ -253,7 +253,7 @@ extension RunReport {
             guard case .note(.voteCounted(let step, let vote, _, _)) = effect else {
                 return nil
             }
-            return "\(vote.person) (\(step))"
+            return "\(vote.person) (\(self.name(of: step)))"
         }
     }
 

@@ -41,13 +41,20 @@ struct PlanCommand: AsyncParsableCommand {
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
+    @OptionGroup var expressions: ExpressionsFlag
+
     func run() async throws {
         if let client = try self.remote.client() {
             let options = RunOptions(
                 cluster: self.cluster.name,
                 parameters: try self.parameters.namedValues(of: "--param")
             )
-            return try await client.printPlan(of: self.file, options, self.format)
+            return try await client.printPlan(
+                of: self.file,
+                options,
+                showsExpressions: self.expressions.isSet,
+                self.format
+            )
         }
         let (all, incomplete) =
             try self.configuration.standalone(toRun: self.file).map { ($0, [IncompleteChannel]()) }
@@ -87,14 +94,19 @@ struct PlanCommand: AsyncParsableCommand {
         if let description = plan.description {
             Terminal.output(description.asParagraphs + "\n")
         }
-        for (index, step) in preview.steps.enumerated() {
-            let isOther = index > 0 && plan[step.region].role != plan[preview.steps[index - 1].region].role
+        let outline = preview.outline
+        for (index, (phase, step)) in outline.enumerated() {
+            let isOther = index > 0 && plan[step.region].role != plan[outline[index - 1].step.region].role
             if let title = plan[step.region].role.title, isOther {
                 Terminal.output("\n\(title)")
             }
             let indent = String(repeating: "    ", count: step.depth)
-            Terminal.output("\(indent)\(step.heading)")
-            for line in step.details(room: Self.room) + step.routes(in: plan, room: Self.room) {
+            if let phase {
+                Terminal.output("\(indent)── \(phase.printable) ──")
+            }
+            Terminal.output("\(indent)\(step.heading.printable)")
+            let source = self.expressions.isSet ? step.state.expressionLines : []
+            for line in step.details(room: Self.room) + step.routes(in: plan, room: Self.room) + source {
                 // The further lines of a multi-line argument must not look like steps.
                 let parts = line.printableLines.split(separator: "\n", omittingEmptySubsequences: false)
                 Terminal.output("\(indent)    \(parts.joined(separator: "\n\(indent)            | "))")

@@ -52,6 +52,8 @@ struct Run: AsyncParsableCommand {
     @Flag(help: "Print no progress.")
     var quiet = false
 
+    @OptionGroup var expressions: ExpressionsFlag
+
     @Flag(
         name: [.customLong("force"), .customLong("anyway")],
         help: "Start even if another run of this runbook is unfinished or has a command in doubt."
@@ -71,7 +73,12 @@ struct Run: AsyncParsableCommand {
             let parameters = try self.parameters.namedValues(of: "--param")
             var options = RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway)
             options.step = self.step ? true : nil
-            return try await client.run(self.file, options, isQuiet: self.quiet)
+            return try await client.run(
+                self.file,
+                options,
+                isQuiet: self.quiet,
+                showsExpressions: self.expressions.isSet
+            )
         }
         let (all, incomplete) = try await self.loadConfiguration()
         let configuration = try all.selectingOrExit(self.cluster.name)
@@ -85,17 +92,19 @@ struct Run: AsyncParsableCommand {
         ).binding
         if self.dryRun {
             await StoreState(configuration: configuration).printFreezeNotice()
-            try await DryRun(
+            var dryRun = DryRun(
                 binding: binding,
                 configuration: configuration,
                 width: Terminal.width(of: STDERR_FILENO),
                 output: Terminal.output,
                 progress: Terminal.printMessage
-            ).run()
+            )
+            dryRun.showsExpressions = self.expressions.isSet
+            try await dryRun.run()
             return
         }
         binding.isStepwise = self.step ? true : nil
-        let remoteSession = RemoteSession(configuration, isQuiet: self.quiet)
+        let remoteSession = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
         try await self.configuration.refuseSettings(ignoredBy: remoteSession)
         try await remoteSession.submitToDaemon(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
         guard incomplete == nil else {
@@ -103,7 +112,7 @@ struct Run: AsyncParsableCommand {
             throw ExitCode.weFailed
         }
         // No daemon holds the store, so this process becomes its engine.
-        let session = try await LiveSession.open(all, isQuiet: self.quiet)
+        let session = try await LiveSession.open(all, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
         let duties = self.configuration.accompany(session.control)
         defer { duties.cancel() }
         if !self.anyway {

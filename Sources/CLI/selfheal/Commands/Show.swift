@@ -110,17 +110,26 @@ struct Show: AsyncParsableCommand {
     @Flag(help: "Print UTC times instead of the time since the run started.")
     var absolute = false
 
+    @OptionGroup var expressions: ExpressionsFlag
+
     @Option(help: "The output format. JSON has the journal's records and the effects of each.")
     var format = OutputFormat.text
 
     func run() async throws {
         if let client = try self.remote.client() {
-            return try await client.printRun(self.run, isBrief: self.brief, isAbsolute: self.absolute, self.format)
+            return try await client.printRun(
+                self.run,
+                isBrief: self.brief,
+                isAbsolute: self.absolute,
+                showsExpressions: self.expressions.isSet,
+                self.format
+            )
         }
         let request = ReadRequest.timeline(
             run: self.run,
             isBrief: self.brief,
             isAbsolute: self.absolute,
+            showsExpressions: self.expressions.isSet,
             width: Terminal.width(of: STDERR_FILENO),
             isJSON: self.format == .json
         )

@@ -61,6 +61,8 @@ struct Simulate: AsyncParsableCommand {
 
     @OptionGroup var escalation: EscalationOption
 
+    @OptionGroup var expressions: ExpressionsFlag
+
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
@@ -106,7 +108,9 @@ struct Simulate: AsyncParsableCommand {
         }
         let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: self.seed, given: given, countsToll: true)
         if let result {
-            Terminal.output(self.format == .json ? result.json.prettyText : result.text)
+            Terminal.output(
+                self.format == .json ? result.json.prettyText : result.text(showsExpressions: self.expressions.isSet)
+            )
         }
         if !diagnostics.isEmpty {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)

@@ -34,11 +34,18 @@ struct LiveSession {
         _exit(ExitCode.weFailed.rawValue)
     }
 
-    static func open(_ configuration: SelfhealConfiguration, isQuiet: Bool) async throws -> LiveSession {
+    static func open(
+        _ configuration: SelfhealConfiguration,
+        isQuiet: Bool,
+        showsExpressions: Bool = false
+    ) async throws -> LiveSession {
         do throws(EngineError) {
             let control = try await ControlService.open(configuration, exit: Self.exitWithoutLease)
             control.engine.reportTracing { _, message in Terminal.printMessage(message) }
-            return LiveSession(control: control, printer: ProgressPrinter(isQuiet: isQuiet))
+            return LiveSession(
+                control: control,
+                printer: ProgressPrinter(isQuiet: isQuiet, showsExpressions: showsExpressions)
+            )
         } catch {
             Terminal.printMessage(error.message)
             if error.isHeld,

@@ -31,7 +31,10 @@ final class ProgressPrinter: RunObserver {
     private let isQuiet: Bool
     private let usesColour = Terminal.usesColour(on: STDERR_FILENO)
 
-    init(isQuiet: Bool) {
+    private let showsExpressions: Bool
+
+    init(isQuiet: Bool, showsExpressions: Bool = false) {
+        self.showsExpressions = showsExpressions
         self.isQuiet = isQuiet
     }
 
@@ -91,7 +94,7 @@ final class ProgressPrinter: RunObserver {
             timeline.shownOutput = .resumed
             let timelineLines = lines(&timeline)
             state.timeline = timeline
-            return timelineLines.map { line in
+            return (self.showsExpressions ? timelineLines.flatMap(\.withSource) : timelineLines).map { line in
                 let start = state.startedAt ?? line.at
                 state.startedAt = start
                 return self.coloured(line.text(since: start).printableLines, line.weight)

@@ -25,10 +25,10 @@ final class RemoteSession: Sendable {
     /// The run's state, rebuilt from its events, or `nil` until the run starts.
     private let machine: Mutex<RunMachine?> = Mutex(nil)
 
-    init(_ configuration: SelfhealConfiguration, isQuiet: Bool) {
+    init(_ configuration: SelfhealConfiguration, isQuiet: Bool, showsExpressions: Bool = false) {
         self.configuration = configuration
         self.line = OperatorClient(configuration: configuration) { Terminal.printMessage($0) }
-        self.printer = ProgressPrinter(isQuiet: isQuiet)
+        self.printer = ProgressPrinter(isQuiet: isQuiet, showsExpressions: showsExpressions)
     }
 
     /// The resources to cancel when the session stops following the run.

@@ -54,7 +54,13 @@ extension RemoteClient {
         return id
     }
 
-    func printRun(_ given: String?, isBrief: Bool, isAbsolute: Bool, _ format: OutputFormat) async throws {
+    func printRun(
+        _ given: String?,
+        isBrief: Bool,
+        isAbsolute: Bool,
+        showsExpressions: Bool,
+        _ format: OutputFormat
+    ) async throws {
         let id = try await self.runOrNewest(given)
         var run: RunDetail = try await self.get(["runs", id], query: ["from": "0"])
         while run.timeline.count < run.timelineLength {
@@ -76,13 +82,19 @@ extension RemoteClient {
             "outcome      \(entry.outcome ?? "unfinished: \(entry.state)")", "",
         ]
         let lines = run.timeline.filter { !isBrief || $0.weight != Timeline.Weight.detail.rawValue }
+            .flatMap { showsExpressions ? $0.line.withSource : [$0.line] }
             .map {
-                isAbsolute ? $0.line.textWithTimestamp : $0.line.text(since: Instant(milliseconds: entry.createdAt))
+                isAbsolute ? $0.textWithTimestamp : $0.text(since: Instant(milliseconds: entry.createdAt))
             }
         Terminal.output((head.compactMap { $0 } + lines).joined(separator: "\n").printableLines)
     }
 
-    func printPlan(of runbook: String, _ options: RunOptions, _ format: OutputFormat) async throws {
+    func printPlan(
+        of runbook: String,
+        _ options: RunOptions,
+        showsExpressions: Bool,
+        _ format: OutputFormat
+    ) async throws {
         let plan: PlanOutline = try await self.post(["runbooks", Self.name(of: runbook), "plan"], options)
         guard format == .text else {
             return Terminal.output(try JSONEncoding.encode(plan).prettyText)
@@ -92,9 +104,11 @@ extension RemoteClient {
         for step in plan.steps {
             let indent = String(repeating: "    ", count: step.depth)
             let region = ["on_failure", "finally"].contains(step.region) ? "\(step.region): " : ""
+            let details = step.lines + (showsExpressions ? step.expressions ?? [] : [])
+            lines += step.phase.map { ["\(indent)── \($0) ──"] } ?? []
             lines +=
                 ["\(indent)\(region)\(step.heading)"]
-                + step.lines.map { "\(indent)    " + $0.replacing("\n", with: "\n\(indent)            | ") }
+                + details.map { "\(indent)    " + $0.replacing("\n", with: "\n\(indent)            | ") }
         }
         lines += ["", "best time: \(Milliseconds(plan.bestMilliseconds)), if nothing goes wrong"]
         lines += ["worst time: \(plan.worstMilliseconds.map { Milliseconds($0).description } ?? "no limit")"]
@@ -102,8 +116,12 @@ extension RemoteClient {
     }
 
     /// Starts a run and follows it to its end; the run continues if this command is interrupted.
-    func run(_ runbook: String, _ options: RunOptions, isQuiet: Bool) async throws {
-        try await self.follow(self.post(["runbooks", Self.name(of: runbook), "start"], options), isQuiet: isQuiet)
+    func run(_ runbook: String, _ options: RunOptions, isQuiet: Bool, showsExpressions: Bool = false) async throws {
+        try await self.follow(
+            self.post(["runbooks", Self.name(of: runbook), "start"], options),
+            isQuiet: isQuiet,
+            showsExpressions: showsExpressions
+        )
     }
 
     /// Starts an ad-hoc command, follows it, and prints each node's output at the end.
@@ -112,14 +130,21 @@ extension RemoteClient {
     }
 
     /// Follows a run to its end; with `printsOutput`, the commands' output follows the timeline in place of its excerpts.
-    func follow(_ started: RunEntry, isQuiet: Bool, printsOutput: Bool = false) async throws {
+    func follow(
+        _ started: RunEntry,
+        isQuiet: Bool,
+        printsOutput: Bool = false,
+        showsExpressions: Bool = false
+    ) async throws {
         var entry = started
         Terminal.printMessage("run \(entry.run): \(entry.runbook); it continues without this terminal")
         var shown = 0
         while true {
             let run: RunDetail = try await self.get(["runs", entry.run], query: ["from": "\(shown)"])
             for line in isQuiet ? [] : run.timeline where !printsOutput || !line.text.hasPrefix("│") {
-                Terminal.printMessage(line.line.text(since: Instant(milliseconds: entry.createdAt)).printableLines)
+                for part in showsExpressions ? line.line.withSource : [line.line] {
+                    Terminal.printMessage(part.text(since: Instant(milliseconds: entry.createdAt)).printableLines)
+                }
             }
             (entry, shown) = (run.summary, shown + run.timeline.count)
             if shown >= run.timelineLength {
@@ -168,7 +193,8 @@ extension TimelineLine {
         Timeline.Line(
             at: Instant(milliseconds: self.at),
             weight: Timeline.Weight(rawValue: self.weight) ?? .main,
-            text: self.text
+            text: self.text,
+            source: self.source
         )
     }
 }

@@ -23,7 +23,8 @@ extension MonitorMachine {
             self.observeWait(of: waiting, of: runbook, because: why, until: until)
         }
         let held = self.now.elapsed(since: firing.since).rounded
-        let reason = "'\(firing.trigger.condition.text)' has been true for \(held)\(firing.parameterText)"
+        let reason =
+            "the trigger has been true for \(held)\(firing.parameterText)\(runbook.conditions.valuesText(of: firing.place))"
         if isFree {
             self.runbooks[index].spend(firing.place)
             self.holdUntil[runbook.name] = nil

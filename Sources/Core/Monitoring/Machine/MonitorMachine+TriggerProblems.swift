@@ -33,7 +33,7 @@ extension MonitorMachine {
         let nodes = (named.isEmpty ? runbook.scope.subtracting(runbook.excused).sorted() : named).filter(self.isFailing)
         let summary =
             nodes.isEmpty
-            ? "'\(firing.trigger.condition.text.prefix(300))' is true\(firing.parameterText)"
+            ? "The trigger is true\(firing.parameterText)\(runbook.conditions.valuesText(of: firing.place))"
             : self.troubles(among: nodes).droppingFinalPeriod
         let incident = self.incident(ofNodes: nodes, failedSince: named.isEmpty ? firing.since : nil)
         self.problems.observe(key, runbook.plan.severity, summary, since: firing.since, incident: incident)

@@ -45,6 +45,11 @@ struct ConditionSet: Hashable, Sendable {
         self.evaluators[self.index(of: key)].trigger
     }
 
+    /// Describes the values that decide an instance, after a colon; empty if it is unknown.
+    func valuesText(of key: Key) -> String {
+        self.evaluators[self.index(of: key)].valuesText(of: self.instance(of: key))
+    }
+
     /// Returns the node of an instance of a trigger with `for_each`.
     func node(of key: Key) -> NodeName? {
         self.evaluators[self.index(of: key)].node(of: self.instance(of: key))

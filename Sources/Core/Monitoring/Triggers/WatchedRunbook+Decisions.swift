@@ -46,7 +46,7 @@ extension WatchedRunbook {
     private func text(of key: ConditionSet.Key, at moment: Instant) -> String? {
         let node = self.conditions.node(of: key).map { "for \($0), " } ?? ""
         return self.state(of: key, at: moment).map {
-            "\(node)'\(self.conditions.trigger(of: key).condition.text)' \($0)"
+            "\(node)the trigger \($0)\(self.conditions.valuesText(of: key))"
         }
     }
 

@@ -468,12 +468,11 @@ package struct WatchedRunbook: Hashable, Sendable {
         let isOver =
             subject == nil
             ? self.states.isEmpty : !self.openSubjects.contains(subject) && !self.openSubjects.contains(nil)
-        guard isOver, self.evaluatedAt != nil, let condition = self.plan.triggers.first?.condition.text else {
+        guard isOver, self.evaluatedAt != nil, !self.plan.triggers.isEmpty else {
             return nil
         }
         return
-            "\(subject == nil ? "'\(condition)'" : "its condition") is no longer "
-            + "true\(subject == nil ? "" : " for these parameters")"
+            "its condition is no longer true\(subject == nil ? self.conditions.valuesText(of: 0) : " for these parameters")"
     }
 }
 

@@ -344,8 +344,8 @@ extension ApprovalScope {
     ///
     /// Empty if no action can follow.
     func text(_ touches: [Touch], isWhole: Bool) -> String {
-        let knownLines = touches.filter { !$0.isLater }.map(\.line)
-        let later = touches.filter(\.isLater).map(\.line)
+        let knownLines = touches.filter { !$0.isLater }.map { $0.line(in: self.plan) }
+        let later = touches.filter(\.isLater).map { $0.line(in: self.plan) }
         var lines: [String] = []
         if !knownLines.isEmpty {
             let place = isWhole ? "Affected hosts" : "Affected hosts in this block"
@@ -410,11 +410,12 @@ extension ApprovalScope.Touch {
     }
 
     /// One line of the text for approvers.
-    fileprivate var line: String {
-        let condition = self.condition.map { ", if '\($0)'" } ?? ""
+    fileprivate func line(in plan: Plan) -> String {
+        let words = self.condition.flatMap { CELExpression.parse($0).0 }.flatMap { Paraphrase().condition($0.root) }
+        let condition = self.condition == nil ? "" : ", if \(words ?? "its 'when' condition holds")"
         let verb = self.effect.map { "\($0.words) " } ?? ""
         let ending = self.ending.map { " (\($0.rawValue))" } ?? ""
-        return "\(self.step)\(ending): \(verb)\(self.placeText)\(condition)"
+        return "\(plan[self.state].title ?? self.step.text)\(ending): \(verb)\(self.placeText)\(condition)"
     }
 
     private var placeText: String {
@@ -423,7 +424,9 @@ extension ApprovalScope.Touch {
         case .local: "the local machine"
         case .request(let method): "the target of a \(method) request"
         case .call(let runbook): "the targets of the runbook '\(runbook)'"
-        case .expression(let text): "the result of '\(text)'"
+        case .expression(let text):
+            CELExpression.parse(text).0.flatMap { Paraphrase().noun($0.root) }.map { "\($0), as computed later" }
+                ?? "nodes that are computed later"
         case .foundBy(let steps):
             "the nodes found by \(steps.map { "'\($0)'" }.joined(separator: " and "))"
         }

@@ -50,14 +50,9 @@ extension TargetCommandMachine {
         switch context.verdict(on: requirement) {
         case .holds: self.act(step, &context)
         case .fails:
-            let clauses = context.explanation(ofFalse: requirement)
-            let reason = context.evidence(against: requirement).map { "\($0): \(clauses)" } ?? clauses
-            self.finish(.refused, reason: reason, step, &context)
+            self.finish(.refused, reason: context.explanation(ofUnmet: requirement, unknown: nil), step, &context)
         case .unknown(let why):
-            let reason =
-                context.evidence(against: requirement).map { "\($0): \(why)" }
-                ?? context.undetermined("'\(requirement.text)'") + ": \(why)"
-            self.finish(.refused, reason: reason, step, &context)
+            self.finish(.refused, reason: context.explanation(ofUnmet: requirement, unknown: why), step, &context)
         }
     }
 }

@@ -87,7 +87,9 @@ extension TargetCommandMachine {
         let isLastProbe = context.now + verify.every >= proof.until
         switch context.verdict(on: verify.expect, with: names) {
         case .holds where proof.needsFailure:
-            proof.last = "'\(verify.expect.text)' holds, but it may also have held before the restart"
+            proof.last =
+                (context.wording == .values ? "its verification" : "'\(verify.expect.text)'")
+                + " holds, but it may also have held before the restart"
             proof.isKnown = false
             guard proof.doubt?.mayStillRun == true else {
                 self.giveUp(proof, step, &context)
@@ -99,7 +101,7 @@ extension TargetCommandMachine {
             return
         case .fails:
             proof.last =
-                isLastProbe
+                isLastProbe || context.wording == .values
                 ? context.explanation(ofFalse: verify.expect, with: names) : "'\(verify.expect.text)' does not hold"
             proof.isKnown = true
             proof.needsFailure = false

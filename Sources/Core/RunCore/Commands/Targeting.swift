@@ -20,7 +20,7 @@ enum Targeting {
         let value = context.evaluate(targets.nodes)
         guard case .list(let elements) = value else {
             let why = value.uncertainty.map { ": \($0)" } ?? ""
-            return .refused(context.undetermined("the targets '\(targets.nodes.text)'") + why)
+            return .refused(context.undetermined("the targets\(context.mention(of: targets.nodes))") + why)
         }
         var nodes: [NodeName] = []
         for element in elements {
@@ -34,14 +34,14 @@ enum Targeting {
         guard !nodes.isEmpty else {
             return .refused(
                 context.wording(
-                    "the list of targets '\(targets.nodes.text)' is empty",
+                    "the list of targets\(context.mention(of: targets.nodes)) is empty",
                     firstRelease: "the targets '\(targets.nodes.text)' are none"
                 )
             )
         }
         if let expected = targets.expected, !expected.contains(nodes.count) {
             return .refused(
-                "the targets '\(targets.nodes.text)' are \(nodes.count), expected were \(expected.text)"
+                "the targets\(context.mention(of: targets.nodes)) are \(nodes.count), expected were \(expected.text)"
             )
         }
         return .nodes(nodes)

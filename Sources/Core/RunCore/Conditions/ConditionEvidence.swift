@@ -4,21 +4,15 @@
 import RunPlan
 import RunVocabulary
 
-/// Explains a long condition that is false or unknown by the facts that it read, which tell an operator more than its text.
+/// Explains a long condition that is false or unknown by the facts that it read, for ``Wording/expressions``.
 ///
 /// Runs of the first release keep the text, because their approval digests may cover it.
 extension RunContext {
     /// The number of targets whose values are shown.
     private static let targetLimit = 6
 
-    private func prefersValues(to condition: Expression) -> Bool {
+    func prefersValues(to condition: Expression) -> Bool {
         condition.text.utf8.count > FalseClauses.quoteLimit && self.binding.digestVersion != nil
-    }
-
-    /// Says why a condition is unknown, and quotes the condition only if it is short.
-    func explanation(ofUnknown condition: Expression, because reason: String) -> String {
-        let subject = self.prefersValues(to: condition) ? "the condition" : "'\(condition.text)'"
-        return "\(self.undetermined(subject)): \(reason)"
     }
 
     /// The facts that a wait's condition read in its last probe; `nil` if the condition should be quoted instead.

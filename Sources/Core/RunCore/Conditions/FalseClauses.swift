@@ -5,7 +5,9 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Describes why a condition is false: `'r.cluster_id == cluster.id' does not hold for zk1 (r.cluster_id is "a", cluster.id is "b")`.
+/// Quotes the false clauses of a condition for ``Wording/expressions``; released versions wrote this text, so it must not change.
+///
+/// An example is `'r.cluster_id == cluster.id' does not hold for zk1 (r.cluster_id is "a", cluster.id is "b")`.
 struct FalseClauses {
     /// A condition of up to this many bytes is quoted whole.
     static let quoteLimit = 60
@@ -89,7 +91,7 @@ extension RunContext {
     /// Says which clauses of a false condition are false, and with which values.
     ///
     /// Runs of the first release quote the whole condition instead, because their approval digests may cover that text.
-    func explanation(ofFalse condition: Expression, with extra: NamedValues = [:]) -> String {
+    func quotation(ofFalse condition: Expression, with extra: NamedValues) -> String {
         var clauses = FalseClauses()
         if self.binding.digestVersion != nil {
             clauses.add(of: condition.cel, self.variables(of: condition.cel, with: extra))
@@ -98,7 +100,7 @@ extension RunContext {
     }
 
     /// The same for a wait, whose condition may be about each result; `nil` if no clause is false.
-    func explanation(ofFalse until: Expression, on results: [CELValue]) -> String? {
+    func quotation(ofFalse until: Expression, on results: [CELValue]) -> String? {
         guard self.binding.digestVersion != nil else {
             return nil
         }

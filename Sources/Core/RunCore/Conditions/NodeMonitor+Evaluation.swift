@@ -88,37 +88,13 @@ extension NodeMonitor {
         case .bool(true): facts["serving"] = .bool(true)
         case .bool(false):
             facts["serving"] = .bool(false)
-            let first = healthy.cel.falseClauses(CELActivation(variables), hostFunctions: HostFunctions.table, limit: 1)
-                .first
-            // If the condition has alternatives, one false clause does not explain the result.
-            let clause = healthy.text.contains("||") ? nil : first?.text
-            facts["problem"] = .string("'\(clause ?? healthy.text)' does not hold\(self.evidence(in: facts))")
+            let values = ConditionValues.text(of: healthy.cel, variables, isRequired: true, about: node.name.text)
+            facts["problem"] = .string(values ?? "its 'healthy' condition is false")
         case let value where facts["problem"].isNone:
             let why = value.uncertainty.map { "\($0)" } ?? "it is not a boolean"
             facts["problem"] = .string("'\(healthy.text)' could not be determined: \(why)")
         default: break
         }
-    }
-
-    /// The maximum number of characters of a value in a reason.
-    private static let valueLength = 80
-
-    /// Formats the values that the condition reads, as many as fit on a line, as in ` (status is 503)`.
-    private func evidence(in facts: [String: Fact]) -> String {
-        var names: [String] = []
-        for reference in self.healthy?.cel.referencedPaths ?? [] where reference.root == "result" {
-            if reference.path.count > 1, !names.contains(reference.path[1]) {
-                names.append(reference.path[1])
-            }
-        }
-        let values = names.compactMap { name in
-            facts[name].map { fact in
-                let text = fact.text.split(separator: "\n", omittingEmptySubsequences: false).first ?? ""
-                let isCut = text.count > Self.valueLength || text.count < fact.text.count
-                return "\(name) is \(text.prefix(Self.valueLength))\(isCut ? "…" : "")"
-            }
-        }
-        return values.isEmpty ? "" : " (\(values.joined(separator: ", ")))"
     }
 
     // MARK: Several monitors

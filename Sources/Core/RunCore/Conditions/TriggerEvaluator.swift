@@ -122,7 +122,12 @@ package struct TriggerEvaluator: Hashable, Sendable {
         self.trigger.forEach == nil ? Self.whole : self.view.instance(of: node)
     }
 
-    /// Describes which clauses of the condition are false, and with which values.
+    /// Describes the values that decide the condition of an instance, after a colon; empty if it is unknown.
+    package func valuesText(of instance: Instance) -> String {
+        self.view.values(of: self.trigger, instance, in: self.context).map { ": \($0)" } ?? ""
+    }
+
+    /// Describes the values that make the condition false.
     package var explanation: String {
         self.view.explanation(of: self.trigger, in: self.context)
     }

@@ -314,24 +314,34 @@ struct TriggerView: Hashable, Sendable {
         return Result(instance: result.instance, verdict: result.verdict, parameters: parameters)
     }
 
-    /// Describes which clauses of a false condition are false.
+    /// Describes the values that decide the condition of an instance.
+    func values(of trigger: PlanTrigger, _ instance: TriggerEvaluator.Instance, in context: RunContext) -> String? {
+        var values = self.lists
+        if let clauses = self.clauses, instance != TriggerEvaluator.whole {
+            values.set(clauses.variable, to: self.snapshots[instance - 1].value)
+        }
+        return context.values(of: trigger.condition, with: values)
+    }
+
+    /// Describes the values that make the condition false.
     ///
     /// With `for_each`, it describes the first node that meets the clauses about itself.
     func explanation(of trigger: PlanTrigger, in context: RunContext) -> String {
         var values = self.lists
         guard let clauses = self.clauses else {
             guard self.excused.isEmpty || context.verdict(on: trigger.condition, with: values) == .fails else {
-                return "'\(trigger.condition.text)' is not true without the held nodes"
+                return "the trigger is not true without the held nodes"
             }
-            return context.explanation(ofFalse: trigger.condition, with: values)
+            return context.values(of: trigger.condition, with: values) ?? "the trigger is false"
         }
         for place in self.nodes.indices where !self.excused.contains(place) {
             values.set(clauses.variable, to: self.snapshots[place].value)
             if clauses.ownVerdict(with: values, in: context) == .holds {
-                return "for \(self.nodes[place]), \(context.explanation(ofFalse: trigger.condition, with: values))"
+                return
+                    "for \(self.nodes[place]), \(context.values(of: trigger.condition, with: values) ?? "the trigger is false")"
             }
         }
-        return "'\(trigger.condition.text)' holds for none of \(self.nodes.count.counted("node"))"
+        return "the trigger is true for none of \(self.nodes.count.counted("node"))"
             + (self.excused.isEmpty ? "" : ", apart from held ones")
     }
 }

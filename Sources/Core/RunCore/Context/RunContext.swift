@@ -10,6 +10,9 @@ import RunVocabulary
 /// A step machine reads and requests only through the context, and never accesses another machine.
 struct RunContext: Hashable, Sendable {
     let pinned: SharedBinding
+    let wording: Wording
+    /// The names of the iterations that have begun, by the prefix of their keys; empty if the run quotes expressions.
+    var iterationNames: [String: String] = [:]
     /// The moment of the event being handled.
     var now = Instant(milliseconds: 0)
     var startedAt = Instant(milliseconds: 0)
@@ -64,8 +67,9 @@ struct RunContext: Hashable, Sendable {
     /// Computed when the first gate opens, because most runs have none.
     private var bindingDigest: String?
 
-    init(binding: RunBinding, digest: String? = nil) {
+    init(binding: RunBinding, digest: String? = nil, wording: Wording = .values) {
         self.pinned = SharedBinding(binding)
+        self.wording = binding.followsFirstRules || binding.digestVersion == nil ? .expressions : wording
         self.bindingDigest = digest
         self.work = binding.retry.map { CopyOnWriteBox(WorkLog(after: $0)) }
     }

@@ -114,6 +114,11 @@ package struct PlanRelevance: Sendable {
     /// The node fields that invariants read when an action is decided.
     private let judged: Set<String>
 
+    /// The wording for a search: the cheaper one, unless the run's decisions can depend on it.
+    package var wording: Wording {
+        self.readsReason ? .values : .expressions
+    }
+
     package init(of plan: Plan) {
         self.places = plan.regions.map { Array(repeating: nil, count: $0.states.count) }
         var judged = StateReads()

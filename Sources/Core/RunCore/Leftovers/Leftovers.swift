@@ -14,6 +14,8 @@ package struct Leftovers: Hashable, Sendable {
     package let notUndone: [StepKey]
     /// The steps whose `cleanup` did not succeed.
     package let cleanup: [StepKey]
+    /// The names of those steps that were in a loop.
+    var names: [StepKey: String] = [:]
 
     package var isEmpty: Bool {
         self.stopped.isEmpty && self.notUndone.isEmpty && self.cleanup.isEmpty
@@ -21,8 +23,8 @@ package struct Leftovers: Hashable, Sendable {
 
     package var lines: [String] {
         let steps = [("not cleaned up", self.cleanup), ("not undone", self.notUndone)].filter { !$0.1.isEmpty }
-        return Self.limited(self.stopped.map(\.text))
-            + steps.map { "\($0.0): \(Self.limited($0.1.map(\.text)).joined(separator: ", "))" }
+        return Self.limited(self.stopped.map { $0.text(naming: self.names[$0.step]) })
+            + steps.map { "\($0.0): \(Self.limited($0.1.map { self.names[$0] ?? $0.text }).joined(separator: ", "))" }
     }
 
     package var text: String {
@@ -49,11 +51,16 @@ extension RunContext {
 
     func leftovers(after outcome: RunOutcome?) -> Leftovers {
         let notUndone = (self.work?.value.skippedUndos ?? []) + self.undoable.map(\.key)
-        return Leftovers(
+        var leftovers = Leftovers(
             stopped: self.stopped.all + (outcome?.isEarly == true ? self.inheritedStops : []),
             notUndone: outcome?.isEarly ?? true ? notUndone : [],
             cleanup: self.inheritedCleanups + self.undoneCleanup
         )
+        let keys = leftovers.stopped.map(\.step) + leftovers.notUndone + leftovers.cleanup
+        for key in keys where self.iteration(of: key) != nil {
+            leftovers.names[key] = self.name(of: key)
+        }
+        return leftovers
     }
 
     /// Returns the run's outcome, given that of its steps.

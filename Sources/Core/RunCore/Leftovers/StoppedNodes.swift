@@ -27,8 +27,13 @@ package struct StoppedNode: Hashable, Sendable {
     package fileprivate(set) var state = State.uncertain
 
     var text: String {
+        self.text(naming: nil)
+    }
+
+    /// Describes the node; `name` replaces the step's key.
+    func text(naming name: String?) -> String {
         let subject = self.service.map { "\($0) on \(self.node)" } ?? self.node.text
-        let step = "'\(self.step)'"
+        let step = name ?? "'\(self.step)'"
         switch (self.state, self.effect) {
         case (.uncertain, _): return "\(subject) may be down (\(step) did not succeed)"
         case (.startFailed, _): return "\(subject) is stopped (by \(step)), and its start did not succeed"

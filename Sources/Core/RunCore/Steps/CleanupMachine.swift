@@ -107,7 +107,7 @@ struct CleanupMachine: Hashable, Sendable {
             return false
         }
         if case .failed(let key, let outcome, let why) = ending {
-            let reason = "the cleanup of '\(current.entry.key)' \(Self.words(for: outcome)): \(why)"
+            let reason = "the cleanup of \(context.name(of: current.entry.key)) \(Self.words(for: outcome)): \(why)"
             context.undoneCleanup.append(current.entry.key)
             context.cleanupProblems[current.entry.key] = reason
             if self.failsList, self.ending == .completed {

@@ -57,13 +57,14 @@ extension RunContext {
         guard !self.failedStep.isEmpty else {
             return ""
         }
-        let name = StepKey(self.failedStep).stepName
-        let states = self.plan.regions.lazy.flatMap(\.states).filter { $0.step == name }
-        // A called runbook may have another step of the same name.
-        guard states.count == 1, let title = states.first?.title else {
-            return " at \(self.failedStep)"
+        let key = StepKey(self.failedStep)
+        guard let title = self.title(of: key) else {
+            return self.iteration(of: key) == nil ? " at \(key)" : " at \(self.name(of: key))"
         }
-        return self.reason.firstRange(of: title) == nil ? " at '\(title)'" : ""
+        guard self.reason.firstRange(of: title) == nil else {
+            return self.iteration(of: key).map { " for \($0)" } ?? ""
+        }
+        return self.wording == .values ? " at \(self.name(of: key))" : " at '\(title)'"
     }
 }
 

@@ -152,7 +152,7 @@ struct LoopMachine: Hashable, Sendable {
             self.failures += 1
             self.hasGraveFailure = self.hasGraveFailure || hasMetGuardRail || outcome == .inDoubt
             if !self.hasRequestedStop || outcome == .inDoubt {
-                self.lastFailure = "\(key): \(reason)"
+                self.lastFailure = context.reason(ofIteration: index, of: step.key, failedAt: key, because: reason)
             }
             if !self.isStopping, self.hasFailedTooOften(action), self.next < self.elements.count {
                 context.note(.halted(step.key, reason: self.lastFailure ?? ""))
@@ -172,6 +172,7 @@ struct LoopMachine: Hashable, Sendable {
         while self.running.count < width, self.mayBegin(action) {
             let index = self.next
             self.next += 1
+            context.name(iteration: index, of: step.key, among: self.elements)
             if context.work != nil, context.skipsFinished(StepKey("\(step.key)[\(index)]"), body: action.body) {
                 self.outcomes[index] = .succeeded
                 continue

@@ -221,7 +221,8 @@ struct SequenceMachine: Hashable, Sendable {
     }
 
     private mutating func start(_ step: consuming StepMachine, _ context: inout RunContext) -> StepCompletion? {
-        context.note(.entered(step.key, verb: step.planned.verb, title: step.planned.state.title))
+        let label = StepLabel(step.planned, key: step.key, in: context)
+        context.note(.entered(step.key, verb: step.planned.verb, label: label))
         let completion = step.enter(&context)
         self.step = step
         return completion

@@ -141,7 +141,10 @@ extension StepMachine {
 
     mutating func begin(_ action: ForEachAction, _ context: inout RunContext) -> StepCompletion? {
         guard case .list(let elements) = context.evaluate(action.elements) else {
-            return StepCompletion(.refused, reason: context.undetermined("the elements '\(action.elements.text)'"))
+            return StepCompletion(
+                .refused,
+                reason: context.undetermined("the elements\(context.mention(of: action.elements))")
+            )
         }
         let serial: TargetCount?
         do throws(ComputedKeyProblem) {

@@ -55,7 +55,7 @@ extension StepMachine {
         let outcome = done.outcome == .timedOut ? "timed out" : done.outcome == .refused ? "was refused" : "failed"
         let remaining = done.remainingTargets?.abbreviatedList
         let lines = [
-            "'\(self.key)' \(outcome): \(done.reason ?? "it did not succeed")",
+            "\(context.name(of: self.key)) \(outcome): \(done.reason ?? "it did not succeed")",
             noRetry.map { "Retry is not offered: \($0)." }
                 ?? "Retry runs the step again\(remaining.map { " on \($0)" } ?? "") "
                 + "(retry \(retries + 1) of at most \(question.retries)).",

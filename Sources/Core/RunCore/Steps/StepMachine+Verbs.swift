@@ -146,7 +146,9 @@ extension StepMachine {
             switch context.verdict(on: branch.when) {
             case .holds:
                 completion.next = branch.next
-                completion.reason = self.planned.choices[index]
+                completion.reason =
+                    context.wording == .values ? context.values(of: branch.when) : self.planned.choices[index]
+                context.note(.chose(self.key, branch: self.planned.choices[index]))
             case .fails: continue
             case .unknown(let reason):
                 // Stop here, because a later true branch might not be the first true one.
@@ -154,13 +156,13 @@ extension StepMachine {
                 completion.reason = context.explanation(ofUnknown: branch.when, because: reason)
                 context.reason = completion.reason ?? ""
                 context.failedStep = self.key.text
+                context.note(.chose(self.key, branch: context.reason))
             }
-            context.note(.chose(self.key, branch: completion.reason ?? ""))
             return completion
         }
         completion.next = action.otherwise
         completion.reason = "no condition holds"
-        context.reason = "no condition of '\(self.key)' holds"
+        context.reason = "no condition of \(context.name(of: self.key)) holds"
         context.failedStep = self.key.text
         context.note(.chose(self.key, branch: "otherwise"))
         return completion
@@ -177,10 +179,13 @@ extension StepMachine {
         switch context.verdict(on: branch.when) {
         case .holds:
             completion.next = branch.next
+            completion.reason = context.values(of: branch.when)
             context.note(.chose(self.key, branch: self.planned.choices[0]))
         case .fails:
             if action.form == .ensure {
                 completion = StepCompletion(.failed, reason: context.explanation(ofFalse: branch.when))
+            } else {
+                completion.reason = context.values(of: branch.when)
             }
             completion.next = action.otherwise
             context.note(.chose(self.key, branch: "otherwise"))

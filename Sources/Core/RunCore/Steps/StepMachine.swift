@@ -286,7 +286,9 @@ struct StepMachine: Hashable, Sendable {
         }
         switch context.verdict(on: guardExpression) {
         case .holds: return self.prepare(&context)
-        case .fails: return StepCompletion(.skipped, reason: context.explanation(ofFalse: guardExpression))
+        case .fails:
+            let reason = context.values(of: guardExpression) ?? context.explanation(ofFalse: guardExpression)
+            return StepCompletion(.skipped, reason: reason)
         case .unknown(let reason):
             return StepCompletion(.refused, reason: context.explanation(ofUnknown: guardExpression, because: reason))
         }

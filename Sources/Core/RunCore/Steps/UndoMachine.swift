@@ -131,13 +131,14 @@ struct UndoMachine: Hashable, Sendable {
             return self.isCancelling ? self.stopped("the run was cancelled") : nil
         case .failed(let key, let outcome, let reason):
             let why = outcome == .failed ? reason : "\(outcome.rawValue): \(reason)"
-            return self.stopped("\(key): \(why)", before: entry)
+            return self.stopped("\(context.mention(of: key)): \(why)", before: entry)
         case .cancelled: return self.stopped("the run was cancelled", before: entry)
         }
     }
 
     private func doubt(of entry: UndoEntry, _ context: inout RunContext) -> String {
-        let reason = "it is in doubt whether \(entry.key) happened: \(entry.doubts.joined(separator: "; "))"
+        let reason =
+            "it is in doubt whether \(context.mention(of: entry.key)) happened: \(entry.doubts.joined(separator: "; "))"
         context.note(.halted(entry.key, reason: reason))
         return reason
     }

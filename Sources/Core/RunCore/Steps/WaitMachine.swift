@@ -26,7 +26,16 @@ struct WaitMachine: Hashable, Sendable {
     private var phase: Phase = .resting(until: Instant(milliseconds: 0))
     private var streak = 0
     private var reports: [ProbeReport] = []
-    private var lastReason = "nothing was seen"
+    /// The state after the newest probe, and the last one that was noted.
+    private var newestReason = "nothing was seen"
+    private var lastReason = ""
+    /// The number of progress notes so far, and the time of the last one.
+    private var noteCount = 0
+    private var notedAt = Instant(milliseconds: 0)
+
+    /// After this many progress notes, changes are noted at most once in ``noteInterval``.
+    private static let promptNotes = 8
+    private static let noteInterval = Milliseconds.seconds(30)
 
     init(order: ProbeRequest, until: Instant) {
         self.order = order
@@ -126,13 +135,17 @@ struct WaitMachine: Hashable, Sendable {
                     "true in \(self.streak) of \(action.consecutive) consecutive probes",
                     firstRelease: "held \(self.streak) of \(action.consecutive) times"
                 )
-            case .fails: "'\(action.until.text)' does not hold"
+            case .fails where context.wording == .expressions: "'\(action.until.text)' does not hold"
+            case .fails: context.explanation(ofFalse: action.until, on: results)
             case .unknown(let why): context.explanation(ofUnknown: action.until, because: why)
             }
-        if reason != self.lastReason {
+        let isDue = self.noteCount < Self.promptNotes || context.now >= self.notedAt + Self.noteInterval
+        if reason != self.lastReason, isDue || context.wording == .expressions {
             self.lastReason = reason
+            (self.noteCount, self.notedAt) = (self.noteCount + 1, context.now)
             context.note(.waiting(step.key, nil, reason: reason))
         }
+        self.newestReason = reason
         guard context.now < self.until else {
             return self.giveUp(action, step, context)
         }
@@ -146,12 +159,12 @@ struct WaitMachine: Hashable, Sendable {
             to: action.probe.results(from: self.reports, for: self.order.targets, context)
         )
         var evidence: String?
-        if self.streak == 0 {
+        if self.streak == 0, context.wording == .expressions {
             evidence =
-                context.explanation(ofFalse: action.until, on: results)
+                context.quotation(ofFalse: action.until, on: results)
                 ?? context.evidence(against: action.until, in: self.reports)
         }
-        var completion = StepCompletion(.timedOut, reason: "not within \(timeout): \(evidence ?? self.lastReason)")
+        var completion = StepCompletion(.timedOut, reason: "not within \(timeout): \(evidence ?? self.newestReason)")
         completion.results = results
         return completion
     }

@@ -30,6 +30,10 @@ package struct GraphNode: Hashable, Sendable, Codable {
     package var depth: Int
     /// The runbook's name, `on_failure` or `finally`.
     package var section: String
+    /// The titles of the groups around it, outermost first.
+    package var phases: [String]?
+    /// Its condition, undo, cleanup, questions and escalations.
+    package var remarks: [String]?
 
     package init(
         id: String,
@@ -38,8 +42,12 @@ package struct GraphNode: Hashable, Sendable, Codable {
         kind: String,
         isMutating: Bool,
         depth: Int,
-        section: String
+        section: String,
+        phases: [String]? = nil,
+        remarks: [String]? = nil
     ) {
+        self.phases = phases
+        self.remarks = remarks
         self.id = id
         self.name = name
         self.title = title
@@ -57,6 +65,8 @@ package struct GraphNode: Hashable, Sendable, Codable {
         case isMutating = "is_mutating"
         case depth = "depth"
         case section = "section"
+        case phases = "phases"
+        case remarks = "remarks"
     }
 }
 

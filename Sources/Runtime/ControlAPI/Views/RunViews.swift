@@ -139,6 +139,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var parameters: [String: String]
     /// The latest outcome of each step that was entered, or `running`.
     package var steps: [String: String]
+    /// The latest iteration of each loop, such as `zk2 (2 of 3)`; `steps` has no outcomes of earlier ones.
+    package var iterations: [String: String]?
     package var gates: [GateDetail]
     package var doubts: [DoubtDetail]
     /// The latest commands, oldest first.
@@ -202,6 +204,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case parameters = "parameters"
         case steps = "steps"
         case gates = "gates"
+        case iterations = "iterations"
         case doubts = "doubts"
         case commands = "commands"
         case omittedCommands = "omitted_commands"
@@ -228,8 +231,11 @@ package struct TimelineLine: Hashable, Sendable, Codable {
     /// `main`, `detail` or `alarm`.
     package var weight: String
     package var text: String
+    /// The key and the expressions of the step that the line introduces, one on each line.
+    package var source: String?
 
-    package init(number: Int, at: Int64, weight: String, text: String) {
+    package init(number: Int, at: Int64, weight: String, text: String, source: String? = nil) {
+        self.source = source
         self.number = number
         self.at = at
         self.weight = weight
@@ -240,6 +246,7 @@ package struct TimelineLine: Hashable, Sendable, Codable {
         case number = "number"
         case at = "at"
         case weight = "weight"
+        case source = "source"
         case text = "text"
     }
 }
@@ -247,6 +254,8 @@ package struct TimelineLine: Hashable, Sendable, Codable {
 /// One attempt of a command or request on one target.
 package struct CommandDetail: Hashable, Sendable, Codable {
     package var step: String
+    /// The step's title or id, with its iteration.
+    package var title: String?
     package var target: String?
     package var command: String
     /// `running`, `succeeded`, `failed`, `not_sent` or `in_doubt`.
@@ -279,6 +288,7 @@ package struct CommandDetail: Hashable, Sendable, Codable {
         case command = "command"
         case state = "state"
         case result = "result"
+        case title = "title"
         case stdout = "stdout"
         case stderr = "stderr"
     }

@@ -151,6 +151,10 @@ package struct StepOutline: Hashable, Sendable, Codable {
     package var heading: String
     /// The targets, commands and routes, as `selfheal plan` prints them.
     package var lines: [String]
+    /// The heading of the phase that begins with this step.
+    package var phase: String?
+    /// Its conditions as they are evaluated, such as `until: result.serving`.
+    package var expressions: [String]?
 
     package init(
         step: String,
@@ -184,6 +188,8 @@ package struct StepOutline: Hashable, Sendable, Codable {
         case depth = "depth"
         case heading = "heading"
         case lines = "lines"
+        case phase = "phase"
+        case expressions = "expressions"
     }
 }
 

@@ -23,7 +23,9 @@ extension ControlService {
                     kind: $0.kind,
                     isMutating: $0.isMutating,
                     depth: $0.depth,
-                    section: $0.section
+                    section: $0.section,
+                    phases: $0.phases.isEmpty ? nil : $0.phases,
+                    remarks: $0.remarks.isEmpty ? nil : $0.remarks
                 )
             },
             edges: drawing.edges.map { GraphEdge(from: $0.from, to: $0.to, label: $0.label, isFailure: $0.isFailure) }

@@ -196,7 +196,7 @@ extension ReadRequest: AuditedRequest {
 
     var auditedRun: String? {
         switch self {
-        case .timeline(let run, _, _, _, _), .runReport(let run, _), .runTest(let run, _): run
+        case .timeline(let run, _, _, _, _, _), .runReport(let run, _), .runTest(let run, _): run
         case .runList, .periodReport, .diagnosis, .storeCounts: nil
         }
     }

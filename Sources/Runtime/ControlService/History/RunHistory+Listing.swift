@@ -46,6 +46,7 @@ extension RunHistory {
         of summary: RunSummary,
         isBrief: Bool,
         isAbsolute: Bool,
+        showsExpressions: Bool,
         _ width: Int,
         isJSON: Bool
     ) async throws -> Document {
@@ -59,12 +60,13 @@ extension RunHistory {
             members += [JSONMember("plan_digest", .string(summary.planDigest)), JSONMember("records", story.records)]
             return Document(JSON.object(members).prettyText, problem: problem)
         }
-        let style = RunReport.Manner(
+        var style = RunReport.Manner(
             isBrief: isBrief,
             isAbsolute: isAbsolute,
             isDriven: self.isDriven,
             width: min(max(width, Self.widths.lowerBound), Self.widths.upperBound)
         )
+        style.showsExpressions = showsExpressions
         let requestedAt = Instant(milliseconds: summary.createdAt)
         let text = story.text(requestedAt: requestedAt, planDigest: summary.planDigest, trigger: trigger, style)
         return Document(text.printableLines, problem: problem)

@@ -31,11 +31,12 @@ package struct RunHistory: Sendable {
         return try await ControlFailure.describing {
             switch request {
             case .runList(let query, let isJSON): try await self.list(query, isJSON: isJSON)
-            case .timeline(let run, let isBrief, let isAbsolute, let width, let isJSON):
+            case .timeline(let run, let isBrief, let isAbsolute, let showsExpressions, let width, let isJSON):
                 try await self.timeline(
                     of: self.run(run),
                     isBrief: isBrief,
                     isAbsolute: isAbsolute,
+                    showsExpressions: showsExpressions,
                     width,
                     isJSON: isJSON
                 )

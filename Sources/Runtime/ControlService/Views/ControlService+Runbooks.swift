@@ -55,7 +55,7 @@ extension ControlService {
             digest: binding.plan.digest,
             bestMilliseconds: preview.shortest.count,
             worstMilliseconds: preview.worstMilliseconds,
-            steps: preview.steps.map { StepOutline($0, in: binding.plan) }
+            steps: preview.outline.map { StepOutline($0.step, in: binding.plan, phase: $0.phase) }
         )
         outline.description = binding.plan.description
         return outline

@@ -11,12 +11,12 @@ extension StepOutline {
     /// The line width for remote callers, who wrap lines themselves.
     static let width = 400
 
-    init(_ step: PlanPreview.Step, in plan: Plan) {
+    init(_ step: PlanPreview.Step, in plan: Plan, phase: String? = nil) {
         let effect = step.state.action.acting?.effect
         self.init(
             step: step.state.step.text,
             verb: step.state.action.verb,
-            title: step.state.title,
+            title: step.state.shownTitle,
             effect: effect?.rawValue,
             irreversible: effect?.endangersData == true && step.state.undo == nil,
             region: plan[step.region].role.rawValue,
@@ -24,6 +24,8 @@ extension StepOutline {
             heading: step.heading,
             lines: (step.details(room: Self.width) + step.routes(in: plan, room: Self.width)).map(\.printableLines)
         )
+        let expressions = step.state.expressionLines
+        (self.phase, self.expressions) = (phase, expressions.isEmpty ? nil : expressions.map(\.printable))
     }
 }
 

@@ -28,6 +28,9 @@ struct RunView: Sendable {
     private var timeline: Timeline
     private var lines: [Timeline.Line] = []
     private var steps: [String: String] = [:]
+    /// The key with which each step was last entered, and the latest iteration of each loop.
+    private var keys: [String: StepKey] = [:]
+    private var iterations: [String: String] = [:]
     private var reason: String?
     private var causeEnded: String?
     /// The actions that have not begun, and the newest ones that have.
@@ -76,19 +79,39 @@ struct RunView: Sendable {
             self.lines += self.timeline.lines(for: effect, at: event.moment)
             switch effect {
             case .act(let action): self.actions[action.effect] = action
-            case .note(.entered(let step, _, _)): self.steps[step.stepName.text] = "running"
-            case .note(.left(let step, let outcome, _)): self.steps[step.stepName.text] = outcome.rawValue
+            case .note(.entered(let step, _, let label)): self.enter(step, in: label?.iteration)
+            case .note(.left(let step, let outcome, _)) where self.keys[step.stepName.text] == step:
+                self.steps[step.stepName.text] = outcome.rawValue
             case .finish(_, let reason): self.reason = reason.isEmpty ? nil : reason
             default: break
             }
         }
     }
 
+    /// Marks a step as running, and forgets the steps of the previous iteration of its loop.
+    private mutating func enter(_ step: StepKey, in iteration: String?) {
+        let parts = step.text.split(separator: "/")
+        if let iteration, let last = parts.lastIndex(where: { $0.dropLast().last?.isNumber == true && $0.last == "]" })
+        {
+            let current = parts[...last].joined(separator: "/")
+            let loop = current[...(current.lastIndex(of: "[") ?? current.startIndex)]
+            for (name, key) in self.keys where key.text.hasPrefix(loop) && !key.text.hasPrefix(current) {
+                (self.steps[name], self.keys[name]) = (nil, nil)
+            }
+            self.iterations[StepKey(current).stepName.text] = iteration
+        }
+        (self.steps[step.stepName.text], self.keys[step.stepName.text]) = ("running", step)
+    }
+
     func detail(of entry: RunEntry, from line: Int?) -> RunDetail {
         let lines = self.lines
         let first = min(max(line ?? lines.count - Self.lineLimit, 0), lines.count)
         let commands = self.begun.suffix(Self.commandLimit).compactMap { id in
-            self.actions[id].map { Self.command($0, self.reports[id]) }
+            self.actions[id].map { action in
+                var command = Self.command(action, self.reports[id])
+                command.title = self.timeline.narration.name(of: action.step)
+                return command
+            }
         }
         let doubts = self.machine.outcome == nil ? self.machine.doubts : self.machine.leftInDoubt
         var entry = entry
@@ -107,7 +130,8 @@ struct RunView: Sendable {
                     number: $0,
                     at: lines[$0].at.milliseconds,
                     weight: lines[$0].weight.rawValue,
-                    text: lines[$0].text
+                    text: lines[$0].text,
+                    source: lines[$0].source
                 )
             },
             timelineLength: lines.count,
@@ -115,6 +139,7 @@ struct RunView: Sendable {
         )
         detail.reason = self.reason
         detail.description = self.machine.binding.plan.description
+        detail.iterations = self.iterations.isEmpty ? nil : self.iterations
         detail.isAdHoc = self.machine.binding.plan.isAdHoc ? true : nil
         detail.causeEnded = self.causeEnded
         detail.pause = self.machine.pause.map {
@@ -222,7 +247,7 @@ struct RunView: Sendable {
             .map { id in
                 let role = plan[id.region].role
                 return role == .undo || role == .cleanup
-                    ? "the \(role.rawValue) of \(plan[id].step)" : plan[id].step.text
+                    ? "the \(role.rawValue) of \(plan[id].step)" : plan[id].title ?? plan[id].step.text
             }
             .filter { seen.insert($0).inserted }
     }

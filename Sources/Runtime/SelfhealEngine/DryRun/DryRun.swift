@@ -31,6 +31,9 @@ package struct DryRun {
     private let output: (String) -> Void
     private let progress: (String) -> Void
 
+    /// Whether each step is followed by its key and its expressions.
+    package var showsExpressions = false
+
     /// Creates a dry run; `output` receives what the run would do, and `progress` its timeline, shortened for `width` columns.
     package init(
         binding: RunBinding,
@@ -143,6 +146,7 @@ package struct DryRun {
         var end: String?
         var wasRefused = false
         var timeline: Timeline
+        var lastNotice = ""
         var guardRails: DryRunGuardRails
         let queries: CurlRequestRunner
         let secrets: RunSecrets
@@ -221,6 +225,7 @@ package struct DryRun {
             ]
         case .notify(let notice):
             self.output("would notify \(notice.channels.joined(separator: ", ")): \(notice.message)")
+            walk.lastNotice = notice.message
             let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
             return [.notified(notice.id, deliveries: deliveries, at: clock.now)]
         case .openGate(let gate) where gate.kind != .approval:
@@ -246,7 +251,8 @@ package struct DryRun {
             self.output("assuming that it is approved\(gate.inputs.isEmpty ? "" : " with the default inputs"):")
             return self.approvals(of: gate, at: clock.now)
         case .finish(let outcome, let reason):
-            walk.end = "the run would end as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
+            let isShown = reason.isEmpty || walk.lastNotice.firstRange(of: reason) != nil
+            walk.end = "the run would end as \(outcome.rawValue)\(isShown ? "" : ": \(reason)")"
             return nil
         // Do not report success: nothing was sent, and that has already been printed.
         case .note(.left(let step, .succeeded, _)) where walk.acted.contains(step): return nil
@@ -255,7 +261,8 @@ package struct DryRun {
                 walk.end = "stopped at '\(step)': it needs the result of '\(source)', and \(Self.stopAdvice)"
                 return nil
             }
-            for line in walk.timeline.lines(for: effect, at: clock.now) {
+            let lines = walk.timeline.lines(for: effect, at: clock.now)
+            for line in self.showsExpressions ? lines.flatMap(\.withSource) : lines {
                 self.progress(line.text)
             }
             return nil

@@ -1,0 +1,142 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+package import RunPlan
+package import RunVocabulary
+
+/// The names under which people see one visit of a step.
+package struct StepLabel: Hashable, Sendable {
+    package let key: StepKey
+    /// The iterations around it, as in `zk2 (2 of 3)`.
+    package let iteration: String?
+    private let planned: PlannedStep
+    private let pinned: SharedBinding
+
+    init(_ planned: PlannedStep, key: StepKey, in context: RunContext) {
+        self.key = key
+        self.iteration = context.iteration(of: key)
+        self.planned = planned
+        self.pinned = context.pinned
+    }
+
+    package var state: PlanState {
+        self.planned.state
+    }
+
+    /// The step's title, which for an undo or a cleanup defaults to that of its step.
+    package var title: String? {
+        let (plan, region) = (self.pinned.binding.plan, self.planned.id.region)
+        guard plan[region].role == .undo || plan[region].role == .cleanup else {
+            return self.state.shownTitle
+        }
+        let owner = plan.regions.lazy.flatMap(\.states).first { $0.undo == region || $0.cleanup == region }
+        return (self.state.title ?? owner?.title).map { "\(plan[region].role == .undo ? "Undo" : "Cleanup"): \($0)" }
+    }
+
+    /// The title or else the id, with the iteration.
+    package var name: String {
+        guard let iteration = self.iteration else {
+            return self.title ?? self.key.text
+        }
+        let path = self.key.text.split(separator: "/").filter { !$0.hasSuffix("]") }.joined(separator: "/")
+        return "\(self.title ?? path) · \(iteration)"
+    }
+
+    /// The step's key and expressions, one on each line.
+    package var source: String {
+        (["step: \(self.key)"] + self.state.expressionLines).joined(separator: "\n")
+    }
+}
+
+extension PlanState {
+    /// The title, or for a condition with neither title nor id its paraphrase.
+    package var shownTitle: String? {
+        guard self.title == nil, self.origin == .unnamed, let check = self.check else {
+            return self.title
+        }
+        let text = check.condition.paraphrase ?? "the condition in line \(self.place.line) holds"
+        return "\(check.form == .ensure ? "Ensure that" : "If") \(text)"
+    }
+
+    /// The verb and the condition of an `if` or an `ensure`.
+    package var check: (form: ChooseAction.Form, condition: Expression)? {
+        guard case .choose(let action) = self.action, let form = action.form, let branch = action.branches.first else {
+            return nil
+        }
+        return (form, branch.when)
+    }
+
+    /// Its conditions and lists with their keys, as in `until: result.serving`.
+    package var expressionLines: [String] {
+        var entries: [(key: String, expression: Expression?)] = [("when", self.when)]
+        switch self.action {
+        case .choose(let action): entries += action.branches.map { (action.form?.rawValue ?? "branch", $0.when) }
+        case .wait(let action): entries.append(("until", action.until))
+        case .forEach(let loop): entries.append(("in", loop.elements))
+        default: break
+        }
+        entries += [("require", self.require), ("expect", self.action.acting?.verify?.expect)]
+        return entries.compactMap { key, expression in
+            expression.map { "\(key): \($0.text.split(whereSeparator: \.isWhitespace).joined(separator: " "))" }
+        }
+    }
+}
+
+extension RunContext {
+    /// Records the name of an iteration that begins.
+    mutating func name(iteration index: Int, of loop: StepKey, among elements: [CELValue]) {
+        if self.wording == .values {
+            self.iterationNames["\(loop)[\(index)]"] =
+                "\(elements[index].displayName) (\(index + 1) of \(elements.count))"
+        }
+    }
+
+    /// Names the iterations around a step, outermost first, or returns `nil` outside loops.
+    func iteration(of key: StepKey) -> String? {
+        guard !self.iterationNames.isEmpty else {
+            return nil
+        }
+        let parts = key.text.split(separator: "/")
+        // The key of an undo or a cleanup is that of its step after a prefix.
+        let start = parts.prefix { $0 == "undo" || $0 == "cleanup" }.count
+        let names = parts.indices.filter { parts[$0].hasSuffix("]") }.compactMap { end in
+            (0...start).lazy.compactMap { self.iterationNames[parts[$0...end].joined(separator: "/")] }.first
+        }
+        return names.isEmpty ? nil : names.joined(separator: ", ")
+    }
+
+    /// Names a step in a reason, as in `'Drain the server' for web2 (2 of 3)`.
+    func name(of key: StepKey) -> String {
+        guard self.wording == .values else {
+            return "'\(key)'"
+        }
+        let iteration = self.iteration(of: key)
+        let name = self.title(of: key) ?? (iteration == nil ? key.text : key.stepName.text)
+        return "'\(name)'" + (iteration.map { " for \($0)" } ?? "")
+    }
+
+    /// The same, except that a key that needs no explanation stays as it is.
+    func mention(of key: StepKey) -> String {
+        self.iteration(of: key) == nil ? key.text : self.name(of: key)
+    }
+
+    /// Returns a step's title, unless a called runbook has a different step of the same name.
+    func title(of key: StepKey) -> String? {
+        let name = key.stepName
+        let regions = self.plan.regions.lazy.filter { $0.role != .undo && $0.role != .cleanup }
+        let titles = Set(regions.flatMap(\.states).filter { $0.step == name }.map(\.title))
+        return titles.count == 1 ? titles.first ?? nil : nil
+    }
+
+    /// Returns the reason of a loop whose iteration has failed at a step.
+    func reason(ofIteration index: Int, of loop: StepKey, failedAt key: StepKey, because reason: String) -> String {
+        guard let iteration = self.iterationNames["\(loop)[\(index)]"] else {
+            return "\(key): \(reason)"
+        }
+        // A command's reason begins with its target, which the iteration may have named already.
+        let target = "\(iteration.prefix { $0 != " " }): "
+        let rest = reason.hasPrefix(target) ? String(reason.dropFirst(target.count)) : reason
+        return "\(iteration), step '\(self.title(of: key) ?? key.stepName.text)': \(rest)"
+    }
+}
