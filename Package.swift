@@ -538,7 +538,8 @@ let package = Package(
         tests(
             "RunCoreTests",
             [
-                "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary", "RunbookCompiler", "RunbookLanguage",
+                "RunCore", "RunPlan", "RunReports", "RunTestSupport", "RunVocabulary", "RunbookCompiler",
+                "RunbookLanguage",
                 "RunbookSource", "TestSupport",
             ]
         ),

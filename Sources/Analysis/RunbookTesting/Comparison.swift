@@ -57,7 +57,7 @@ struct Comparison {
 
     func rows(_ expectation: Expectation) -> [ComparisonRow] {
         var rows: [ComparisonRow] = []
-        let names = self.result.stepNames
+        let names = self.result.shownNames
         for (index, moment) in self.result.moments.enumerated() {
             rows += self.missingRows(at: index)
             guard moment.what.isShown else {

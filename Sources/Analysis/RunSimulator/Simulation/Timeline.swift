@@ -134,7 +134,7 @@ package struct SimulationResult: Hashable, Sendable {
     }
 
     /// The titles and iterations of the steps that have more of a name than their key.
-    package var stepNames: [StepKey: String] {
+    package var shownNames: [StepKey: String] {
         var names: [StepKey: String] = [:]
         for label in self.timeline.lazy.compactMap(\.label) where names[label.key] == nil {
             names[label.key] = label.name == label.key.text ? nil : label.name

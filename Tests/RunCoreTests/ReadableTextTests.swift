@@ -1,0 +1,121 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunReports
+import RunVocabulary
+import Testing
+
+/// Tests that people see titles and values instead of keys and expressions.
+@Suite struct ReadableTextTests {
+    private static let facts: [NodeName: [String: Fact]] = [
+        "zk1": ["answered": .bool(true), "serving": .bool(true), "mode": .string("follower")],
+        "zk2": ["answered": .bool(true), "serving": .bool(false), "mode": .string("")],
+        "zk3": ["answered": .bool(false), "serving": .bool(false), "mode": .string(""), "problem": .string("refused")],
+    ]
+    private static let exceptions = "(zk2: not serving; zk3: refused)"
+
+    private static let roll = runbook(
+        """
+          - title: Check
+            steps:
+              - { title: Some members are voters, if: size(ensemble) > 0, then: [{ id: rest, when: 1 > 2, pause: 1s }] }
+              - { title: There are three members, ensure: size(ensemble) == 3 }
+          - title: Restart
+            steps:
+              - title: Restart each member
+                for_each: { as: member, in: ensemble }
+                steps:
+                  - { title: Restart it, run: { targets: member, service: zookeeper, do: restart } }
+        """,
+        head: "report_to: [oncall]\nif_failed: escalate"
+    )
+
+    private static func timeline(of run: Transcript) -> [Timeline.Line] {
+        RunReport(binding: run.binding, events: run.events).timeline(width: 120)
+    }
+
+    @Test(arguments: [
+        ("has_quorum(ensemble)", "1 of 3 members serving, quorum is 2 \(Self.exceptions)"),
+        (
+            "size(ensemble.filter(n, n.serving)) >= quorum(ensemble)",
+            "1 of 3 members serving, quorum is 2 \(Self.exceptions)"
+        ),
+        ("size(ensemble) == 0 || ensemble.all(n, n.serving)", "1 of 3 members serving \(Self.exceptions)"),
+        ("ensemble[0].mode == 'leader' && ensemble[0].serving", "zk1: mode is follower, expected leader"),
+        ("!ensemble.exists(n, n.mode == 'follower')", "zk1: mode is follower"),
+        ("size(ensemble.filter(n, !n.serving)) < 2", "2 of 3 members not serving (zk2, zk3), expected less than 2"),
+        ("cel.bind(first, ensemble[0], !first.serving)", "zk1: serving"),
+    ])
+    func `a false guard shows the values that decide it`(condition: String, reason: String) throws {
+        var run = try Transcript(runbook("  - { id: guard, ensure: \"\(condition)\" }"))
+        try run.start()
+        try run.observed(Self.facts)
+        #expect(run.left.first == "guard failed: \(reason)")
+    }
+
+    @Test(arguments: ["result.serving", "results.all(r, r.serving)"])
+    func `a wait shows its progress`(until: String) throws {
+        let wait = "wait: { targets: ensemble, zookeeper: { ask: [srvr] }, until: \"\(until)\", timeout: 1m }"
+        var run = try Transcript(runbook("  - { title: The members serve, \(wait) }"))
+        try run.start()
+        try run.probed(serving("zk1", "zk2", down: ["zk3"]))
+        let line = "The members serve: waiting: 2 of 3 members serving (zk3: not serving)"
+        #expect(Self.timeline(of: run).last?.text == line)
+        #expect(Self.timeline(of: run).contains { $0.source?.hasSuffix("until: \(until)") == true })
+    }
+
+    @Test func `a timeline has phases and iterations, and a reason once`() throws {
+        var run = try Transcript(Self.roll)
+        try run.start()
+        try run.execute()
+        try run.execute(.exited(status: 17))
+        #expect(run.open.last?.line.contains("zk2 (2 of 3), step 'Restart it': exit status 17") == true, "\(run.open)")
+        try run.notified()
+        let lines = Self.timeline(of: run).filter { $0.weight != .detail }.map(\.text)
+        #expect(
+            lines.prefix(12) == [
+                "the run starts", "── Check ──", "◆ Some members are voters: yes – the size of ensemble is 3",
+                "▶ rest (pause)", "– rest skipped: the condition is false",
+                "✓ There are three members: the size of ensemble is 3", "── Restart ──", "▶ Restart each member",
+                "▶ Restart it · zk1 (1 of 3)", "✓ Restart it · zk1 (1 of 3): succeeded", "▶ Restart it · zk2 (2 of 3)",
+                "Restart it · zk2 (2 of 3): failed: exit status 17",
+            ]
+        )
+        #expect(lines.count { $0.contains("exit status 17") } == 1, "\(lines)")
+        #expect(lines.contains("the run ends as escalated") && !lines.contains { $0.contains("escalate ") }, "\(lines)")
+    }
+
+    @Test func `a run of a released version keeps the text of its reasons`() throws {
+        var binding = try Transcript(runbook("  - { id: rest, when: 'ensemble.all(n, n.serving)', pause: 1s }")).binding
+        binding.ruleVersion = nil
+        var run = Transcript(binding: binding)
+        try run.start()
+        try run.observed(serving("zk1", down: ["zk2", "zk3"]))
+        let reason = "'ensemble.all(n, n.serving)' does not hold: 'n.serving' is false for zk2, zk3"
+        #expect(run.left == ["rest skipped: \(reason)"])
+    }
+
+    @Test(arguments: [
+        ("has_quorum(ensemble)", "a quorum of ensemble is serving"),
+        ("size(ensemble.filter(n, n.serving)) < quorum(ensemble)", "no quorum of ensemble is serving"),
+        ("!(size(none) == 0 || brokers.all(b, b.serving))", "none is not empty and not all of brokers are serving"),
+        ("size(ensemble.filter(n, n.health == 'down')) >= 2", "at least 2 of ensemble are down"),
+        ("ensemble.all(n, brokers.exists(b, b.rack == n.rack))", nil),
+    ])
+    func `a condition is restated exactly or not at all`(condition: String, words: String?) throws {
+        let plan = try Transcript(runbook("  - { id: rest, when: \"\(condition)\", pause: 1s }")).binding.plan
+        #expect(plan.states[0].state.when?.paraphrase == words)
+    }
+
+    @Test func `a graph has phases and answers, and no shared escalation`() throws {
+        let drawing = PlanDrawing(of: try Transcript(Self.roll).binding.plan)
+        let (mermaid, dot) = (MermaidDrawing(of: drawing).text, DOTDrawing(of: drawing).text)
+        #expect(mermaid.contains("subgraph box1_Phase2 [\"Restart\"]") && dot.contains("subgraph cluster_box1_Phase1"))
+        #expect(mermaid.contains("some_members_are_voters -->|\"yes\"| rest"), "\(mermaid)")
+        #expect(mermaid.contains("-.->|\"no, unknown\"| there_are_three_members_Escalated"), "\(mermaid)")
+        #expect(![mermaid, dot].contains { $0.contains("size(") } && !dot.contains("\"escalate\""))
+        #expect(drawing.rows.last { $0.depth == 1 }?.phases == ["Restart"])
+    }
+}
