@@ -51,7 +51,7 @@ extension PlanPreview.Step {
                 )
             }
         case .computed(let expression, let most, _):
-            let nodes = self.state.action.targets?.nodes
+            let nodes = self.state.action.targetList
             let words = nodes?.text == expression ? nodes?.listWords : nil
             lines.append("on      \((words ?? expression).shortened(to: room)), at most \(most.counted("node"))")
             for command in self.possible {
@@ -183,6 +183,17 @@ extension PlanPreview {
             let phases = step.state.phases ?? []
             let isNew = !(current.updateValue(phases, forKey: step.region) ?? []).starts(with: phases)
             return (isNew ? phases.joined(separator: " › ") : nil, step)
+        }
+    }
+}
+
+extension PlanAction {
+    fileprivate var targetList: Expression? {
+        switch self {
+        case .probe(let action): action.targets?.nodes
+        case .wait(let action): action.targets?.nodes
+        case .run(let action): action.targets?.nodes
+        default: nil
         }
     }
 }

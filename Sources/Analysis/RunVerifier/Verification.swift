@@ -197,7 +197,7 @@ package struct Verification: Sendable {
     /// The nodes of a selection, or else the node of that name.
     static func nodes(named name: String, _ binding: RunBinding, _ rules: ClusterModel) -> [Int] {
         var runState = RunSearchState(binding)
-        try? runState.handle(.started, PropertyRules(binding.plan))
+        _ = try? runState.handle(.started, PropertyRules(binding.plan))
         let names =
             binding.plan.selection(named: name) == nil ? [NodeName(name)] : runState.machine.nodes(selectedBy: name)
         return names.compactMap(rules.index)
@@ -225,7 +225,7 @@ package struct Verification: Sendable {
         _ assumptions: Assumptions
     ) -> [[Assumptions.InitialState]] {
         var runState = RunSearchState(binding)
-        try? runState.handle(.started, PropertyRules(binding.plan))
+        _ = try? runState.handle(.started, PropertyRules(binding.plan))
         let spared = self.otherQuorum(binding)
         let triggering = binding.plan.triggers.flatMap { trigger in
             (trigger.condition.cel.freeNames + (trigger.forEach?.nodes.cel.freeNames ?? []))

@@ -104,7 +104,7 @@ struct SimulatedReplay {
         case (_, .began(let ask)): self.findings = self.runState.asks[ask].act.map(self.truthFindings) ?? []
         default: break
         }
-        try? self.runState.handle(event, self.setting.properties)
+        _ = try? self.runState.handle(event, self.setting.properties)
         self.findings += self.runState.findings
         if !self.runState.waits(like: other) {
             self.divergence = "the run \(self.runState.whereabouts), but in the search it \(other.whereabouts)"

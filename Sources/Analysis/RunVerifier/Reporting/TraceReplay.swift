@@ -79,8 +79,9 @@ struct TraceReplay {
         }
         var maker = EventMaker(self.explorer.setting)
         let event = maker.event(for: move, at: self.runState, before)
+        var effects: [RunEffect] = []
         do {
-            try self.runState.handle(event, self.explorer.setting.properties)
+            effects = try self.narrator.handle(self.runState.handle(event, self.explorer.setting.properties))
         } catch {
             self.isFaithful = false
         }
@@ -89,7 +90,7 @@ struct TraceReplay {
             self.stretch = self.runState.now.milliseconds - passing.milliseconds
         }
         self.findings += self.runState.findings
-        for case .note(let note) in (try? self.narrator.handle(event)) ?? [] {
+        for case .note(let note) in effects {
             self.narrate(note)
         }
     }

@@ -112,7 +112,8 @@ struct RunSearchState: Sendable {
     /// Applies an event.
     ///
     /// - Throws: ``ReplayError`` only if the verifier violated the machine's contract.
-    mutating func handle(_ event: Event, _ rules: PropertyRules) throws(ReplayError) {
+    @discardableResult
+    mutating func handle(_ event: Event, _ rules: PropertyRules) throws(ReplayError) -> RunEvent {
         self.findings = []
         let ending: Action? = if case .ended(let index, _, _) = event { Self.act(self.asks[index]) } else { nil }
         self.rememberFate(after: event)
@@ -147,6 +148,7 @@ struct RunSearchState: Sendable {
             let acts = self.machine.actsInDoubt
             self.trueOutcomes.removeAll { !acts.contains($0.act.effect) }
         }
+        return update
     }
 
     private mutating func rememberFate(after event: Event) {

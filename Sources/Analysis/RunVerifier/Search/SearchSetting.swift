@@ -44,7 +44,7 @@ final class SearchSetting: Sendable {
         let rules = ClusterModel(binding.inventory, kafka: assumptions.kafka)
         let properties = PropertyRules(binding.plan)
         var runState = RunSearchState(binding)
-        try? runState.handle(.started, properties)
+        _ = try? runState.handle(.started, properties)
         var limited: [Limited] = []
         for (index, property) in binding.plan.properties.enumerated() {
             if case .atMost(let most, let selection) = property {

@@ -224,14 +224,22 @@ struct ConditionValues {
         guard let predicate = macro.predicate else {
             return nil
         }
+        // A test for voters narrows the whole, so that observers are not counted as missing.
+        var clauses = if case .all(let operands) = predicate.kind { operands } else { [predicate] }
+        let voterTest = clauses.count > 1 ? clauses.first(where: \.isTestForVoter) : nil
+        clauses.removeAll { $0 === voterTest }
         var tally: [(element: CELValue, result: CELValue?)] = []
-        inspector.eachElement(of: macro) { inspector, element in tally.append((element, inspector.value(of: predicate)))
+        inspector.eachElement(of: macro) { inspector, element in
+            if voterTest.flatMap({ inspector.value(of: $0) }) != .bool(false) {
+                tally.append((element, inspector.value(of: predicate)))
+            }
         }
         guard !tally.isEmpty else {
-            return "\(Self.name(of: macro.target) ?? "the list") is empty"
+            return "\(Self.name(of: macro.target) ?? "the list") \(voterTest == nil ? "is empty" : "has no voters")"
         }
-        let test = Paraphrase.test(of: macro, isPlural: true) ?? "match"
-        let words = test.hasPrefix("are ") ? test.dropFirst(4).replacing(" and are ", with: " and ") : test[...]
+        let paraphrase = Paraphrase(element: macro.variable, isPlural: true)
+        let test = macro.second == nil ? paraphrase.list(clauses, " and ", isNegated: false) ?? "match" : "match"
+        let words = test.hasPrefix("are ") && clauses.count == 1 ? test.dropFirst(4) : test[...]
         return Self.count(tally, String(words), noun: noun, remark: remark)
     }
 
@@ -246,7 +254,7 @@ struct ConditionValues {
         let others = tally.filter { $0.result == .bool(false) }.map(\.element)
         let unknown = tally.filter { $0.result != .bool(true) && $0.result != .bool(false) }.map(\.element)
         var notes: [String] = []
-        if ["serving", "open", "up", "voting and serving"].contains(words) {
+        if ["serving", "open", "up"].contains(words) {
             let failing = others.filter(\.isNamed).map { element in
                 let text = element.problem?.cut(to: self.problemLength) ?? "not \(words)"
                 return Statement(subject: element.displayName, text: text)
@@ -340,6 +348,10 @@ extension CELNode {
         case .binary(.equal, let left, let right): left.isTestOfState && right.isConstant
         default: false
         }
+    }
+
+    fileprivate var isTestForVoter: Bool {
+        if case .select(let selection) = self.kind { selection.field == "voter" } else { false }
     }
 
     fileprivate var isTestForEmptySelection: Bool {

@@ -72,10 +72,11 @@ struct Paraphrase {
         return Paraphrase(element: macro.variable, isPlural: isPlural).condition(predicate, isNegated: isNegated)
     }
 
-    private func list(_ operands: [CELNode], _ separator: String, isNegated: Bool) -> String? {
+    func list(_ operands: [CELNode], _ separator: String, isNegated: Bool) -> String? {
         let parts = operands.compactMap { operand in
             self.condition(operand, isNegated: isNegated).map { text in
-                [" and ", " or "].contains { $0 != separator && text.firstRange(of: $0) != nil } ? "(\(text))" : text
+                [" and ", " or "].contains { operands.count > 1 && $0 != separator && text.firstRange(of: $0) != nil }
+                    ? "(\(text))" : text
             }
         }
         return parts.count == operands.count ? parts.joined(separator: separator) : nil
