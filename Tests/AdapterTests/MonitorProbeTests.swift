@@ -84,7 +84,7 @@ import Testing
             #expect(meant["serving"] == .bool(true), "\(meant)")
             let slow = try await Self.observe(node, by: [Self.page("/busy", healthy: "result.body == 'lag=0'")])
             #expect(slow["serving"] == .bool(false))
-            #expect(slow["problem"] == .string("'result.body == 'lag=0'' does not hold (body is lag=90)"))
+            #expect(slow["problem"] == .string("body is \"lag=90\", expected \"lag=0\""))
         }
     }
 
@@ -134,7 +134,7 @@ import Testing
             let old = NodeMonitor(probe: probe, healthy: rule)
             let facts = try await Self.observe(node, by: [old], trusting: certificate)
             #expect(facts["serving"] == .bool(false), "\(facts)")
-            let reason = "'result.days_left > 60' does not hold (trusted is true, days_left is 39)"
+            let reason = "days left is 39, expected more than 60"
             #expect(facts["problem"] == .string(reason))
         }
     }

@@ -47,7 +47,7 @@ import Testing
         let runbook = watching.machine.runbooks[0]
         let (first, second) = (try #require(runbook.pendingUntil(for: "n7")), runbook.pendingUntil(for: "n2"))
         #expect(try first + .minutes(1) < #require(second) && runbook.pendingUntil(for: "n1") == nil)
-        #expect(watching.machine.outlook(of: "heal")?.contains("for n7, 'n.health == 'down'' is pending") == true)
+        #expect(watching.machine.outlook(of: "heal")?.contains("for n7, the trigger is pending") == true)
         watching.wait(.seconds(30))
         #expect(Self.nodes(watching) == ["n7"])
         watching.wait(.minutes(2))

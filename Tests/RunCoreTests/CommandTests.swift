@@ -91,7 +91,7 @@ import Testing
         run.now = run.now + .seconds(11)
         #expect(try run.execute() == ["observe zk1 zk2 zk3"])
         let reason =
-            "b2: 'size(ensemble.filter(n, n.serving)) >= 2' does not hold (size(ensemble.filter(n, n.serving)) is 1)"
+            "b2: its requirement is not met: 1 of 3 members serving (zk2, zk3: not serving), expected at least 2"
         #expect(try run.observed(serving("zk1", down: ["zk2", "zk3"])) == ["finish failed: \(reason)"])
         #expect(run.left == ["act refused: \(reason)"])
     }
@@ -248,7 +248,7 @@ import Testing
         try run.start()
         try run.execute(.inDoubt(reason: "the host restarted", mayStillRun: false))
         try self.healthCheck(&run, serving(down: ["zk1"]))
-        #expect(run.left == ["act failed: zk1: the host restarted; it did not happen: 'result.open' does not hold"])
+        #expect(run.left == ["act failed: zk1: the host restarted; it did not happen: zk1: not open"])
         run = try self.run(self.start(Self.verify + "\n    retry: { attempts: 2, initial: 1s }"))
         try run.start()
         try run.execute(.inDoubt(reason: "the host restarted", mayStillRun: false))
@@ -271,7 +271,7 @@ import Testing
         #expect(run.machine.wakeAt == nil)
         #expect(
             run.machine.doubts.map(\.reason) == [
-                "the link broke; 'result.open' does not hold, and it may still run"
+                "the link broke; zk1: not open, and it may still run"
             ]
         )
         try run.settle("act", happened: false)
@@ -474,7 +474,7 @@ import Testing
         var run = try self.run(
             "run: { targets: ensemble, service: zookeeper, do: start, batch: { size: 1, max_failures: 3 } }\n    require: 1 > 2"
         )
-        #expect(try run.start() == ["finish failed: zk1: '1 > 2' does not hold"])
+        #expect(try run.start() == ["finish failed: zk1: its requirement is not met: the condition is false"])
     }
 
     @Test func `expressions see a command's actual results`() throws {

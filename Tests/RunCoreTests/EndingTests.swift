@@ -242,7 +242,9 @@ import Testing
         try run.start()
         try run.execute(.inDoubt(reason: "the link broke"))
         #expect(try run.cancel() == ["tell log: in_doubt"])
-        #expect(try run.notified().first?.contains("first is in_doubt: first[0]/inner: zk1: the link broke") == true)
+        #expect(
+            try run.notified().first?.contains("first is in_doubt: zk1 (1 of 3), step 'inner': the link broke") == true
+        )
     }
 
     @Test func `a cancel drops a pending retry`() throws {

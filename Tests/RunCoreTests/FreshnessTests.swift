@@ -19,14 +19,14 @@ import Testing
         try run.start()
         #expect(try run.observed(serving("zk1", down: ["zk2", "zk3"])) == ["finish succeeded"])
         #expect(
-            run.left == ["act skipped: 'ensemble.all(n, n.serving)' does not hold: 'n.serving' is false for zk2, zk3"]
+            run.left == ["act skipped: 1 of 3 members serving (zk2, zk3: not serving)"]
         )
 
         run = try Transcript(text)
         try run.start()
         try run.observed(serving("zk1", "zk2"))
         #expect(run.machine.outcome == .failed)
-        #expect(run.left.first?.hasPrefix("act refused: 'ensemble.all(n, n.serving)' could not be determined") == true)
+        #expect(run.left.first?.hasPrefix("act refused: the condition could not be determined") == true)
     }
 
     @Test func `the results of a skipped probe are unknown`() throws {
@@ -130,7 +130,7 @@ import Testing
         try run.observed(serving("zk1", down: ["zk2", "zk3"]))
         #expect(try run.wake() == ["observe zk2"])
         #expect(try run.observed(serving("zk2")) == [])
-        #expect(run.left.suffix(1) == ["each[0]/start skipped: '!node.serving' does not hold"])
+        #expect(run.left.suffix(1) == ["each[0]/start skipped: zk2: serving"])
         #expect(try run.wake() == ["observe zk3"])
         #expect(try run.observed(serving(down: ["zk3"])) == ["act start zookeeper on zk3"])
     }

@@ -19,7 +19,7 @@ import Testing
         #expect(
             run.machine.leftovers.lines == [
                 "kafka on b1 is stopped (by 'stop')", "kafka on b2 is stopped (by 'stop')",
-                "not undone: stop, each[0]/mark",
+                "not undone: stop, 'mark' for zk1 (1 of 3)",
             ]
         )
         #expect(run.notes.last == .leftBehind(run.machine.leftovers))

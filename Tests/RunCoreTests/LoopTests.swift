@@ -71,11 +71,11 @@ import Testing
     @Test func `no further iteration starts after the failure limit`() throws {
         var run = try Transcript(Self.text())
         try run.start()
-        #expect(try run.execute(.exited(status: 1)) == ["finish failed: each[0]/start: zk1: exit status 1"])
+        #expect(try run.execute(.exited(status: 1)) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
         run = try Transcript(Self.text(", stop_after_failures: 2"))
         try run.start()
         #expect(try run.execute(.exited(status: 1)) == ["act start zookeeper on zk2"])
-        #expect(try run.execute(.exited(status: 2)) == ["finish failed: each[1]/start: zk2: exit status 2"])
+        #expect(try run.execute(.exited(status: 2)) == ["finish failed: zk2 (2 of 3), step 'start': exit status 2"])
     }
 
     @Test func `running iterations are stopped after the failure that ends the loop`() throws {
@@ -83,7 +83,7 @@ import Testing
         try run.start()
         let other = try run.begin(on: "zk2")
         #expect(try run.execute(.exited(status: 1), on: "zk1") == ["stop"])
-        #expect(try run.ended(other, .stopped) == ["finish failed: each[0]/start: zk1: exit status 1"])
+        #expect(try run.ended(other, .stopped) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
     }
 
     @Test func `the failure does not hide a stopped command that is in doubt`() throws {
@@ -93,7 +93,7 @@ import Testing
         #expect(try run.execute(.exited(status: 1), on: "zk1") == ["stop"])
         #expect(try run.restart() == ["inquire start zookeeper on zk2", "stop"])
         try run.ended(other, .inDoubt(reason: "zk2 does not answer"))
-        #expect(run.left.last == "each in_doubt: each[1]/start: zk2: zk2 does not answer")
+        #expect(run.left.last == "each in_doubt: zk2 (2 of 3), step 'start': zk2 does not answer")
     }
 
     @Test func `a tolerated failure still fails the loop at its end`() throws {
@@ -103,7 +103,7 @@ import Testing
         try run.execute(on: "zk2")
         try run.execute(on: "zk3")
         try run.probed([:])
-        #expect(try run.probed([:]) == ["finish failed: each[0]/start: zk1: exit status 1"])
+        #expect(try run.probed([:]) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
     }
 
     @Test func `the outcome of each iteration can be read afterwards`() throws {

@@ -57,7 +57,7 @@ import Testing
 
     @Test(arguments: ["result.serving", "results.all(r, r.serving)"])
     func `a wait shows its progress`(until: String) throws {
-        let wait = "wait: { targets: ensemble, zookeeper: { ask: [srvr] }, until: \"\(until)\", timeout: 1m }"
+        let wait = "wait: { targets: ensemble, zookeeper: { ask: [srvr] }, until: \"\(until)\" }, timeout: 1m"
         var run = try Transcript(runbook("  - { title: The members serve, \(wait) }"))
         try run.start()
         try run.probed(serving("zk1", "zk2", down: ["zk3"]))

@@ -100,7 +100,7 @@ import Testing
         #expect(try run.execute() == ["observe zk1"])
         try run.observed(["zk1": ["serving": .bool(false)]])
         #expect(run.finish?.outcome == .escalated && run.acts.count == 1)
-        #expect(run.finish?.reason.ranges(of: "the cleanup of 'each[0]/drain' was refused").count == 1)
+        #expect(run.finish?.reason.ranges(of: "the cleanup of 'drain' for zk1 (1 of 3) was refused").count == 1)
     }
 
     @Test func `cleanups wait until a command in doubt is settled, also after a cancellation`() throws {

@@ -102,7 +102,7 @@ import Testing
         try run.execute()
         let lines = try run.execute(.exited(status: 7))
         let reason =
-            "the undoing stopped: undo/each[1]/mark: zk2: exit status 7; not undone: each[1]/mark, each[0]/mark, stop"
+            "the undoing stopped: 'mark' for zk2 (2 of 3): zk2: exit status 7; not undone: each[1]/mark, each[0]/mark, stop"
         #expect(lines == ["tell oncall: the engine's machine: exit status 1; \(reason)"])
         #expect(try run.notified().first?.hasPrefix("finish escalated: ") == true)
     }

@@ -68,7 +68,7 @@ import Testing
         )
         try run.start()
         #expect(try run.probed(serving("zk1")).last?.hasPrefix("finish failed: ") == true)
-        #expect(run.left.last?.contains("refused: 'size(") == true)
+        #expect(run.left.last?.contains("refused: the condition") == true)
         #expect(run.left.last?.contains("could not be determined") == true)
     }
 
@@ -119,7 +119,7 @@ import Testing
         )
         try run.start()
         try run.probed(serving("zk1", "zk2", "zk3"))
-        let clause = "'r.target.name != 'zk2'' does not hold for zk2 (r.target.name is \"zk2\")"
+        let clause = "zk2: name is zk2"
         #expect(try run.wake() == ["finish failed: not within 1m: \(clause)"])
     }
 
@@ -134,8 +134,8 @@ import Testing
         try run.wake()
         try run.probed(serving(down: ["zk1", "zk2", "zk3"]))
         // The timeout cuts the last interval short.
-        #expect(try run.wake() == ["finish failed: not within 1m: 'result.open' does not hold for zk1, zk2, zk3"])
-        #expect(run.left == ["up timed_out: not within 1m: 'result.open' does not hold for zk1, zk2, zk3"])
+        #expect(try run.wake() == ["finish failed: not within 1m: 0 of 3 members open (zk1, zk2, zk3: not open)"])
+        #expect(run.left == ["up timed_out: not within 1m: 0 of 3 members open (zk1, zk2, zk3: not open)"])
     }
 
     @Test(arguments: [("tcp: { port: client }", 5), ("ssh: { command: [uptime] }", 30)] as [(String, Int64)])
@@ -314,7 +314,7 @@ import Testing
         var run = try Transcript(runbook(Self.choice))
         try run.start()
         let lines = try run.probed(serving("zk1", "zk2"))
-        #expect(lines.first?.hasPrefix("finish escalated: route 'steps.look.results.all") == true, "\(lines)")
+        #expect(lines.first?.hasPrefix("finish escalated: route the condition could not") == true, "\(lines)")
     }
 
     @Test func `an unknown condition without if_unknown takes otherwise`() throws {
@@ -325,6 +325,6 @@ import Testing
         var run = try Transcript(runbook(text))
         try run.start()
         let lines = try run.probed(serving("zk1", "zk2"))
-        #expect(lines.first?.hasPrefix("finish failed: 'steps.look.results.all") == true, "\(lines)")
+        #expect(lines.first?.hasPrefix("finish failed: the condition could not") == true, "\(lines)")
     }
 }

@@ -30,6 +30,7 @@ import Testing
         var run = Transcript(binding: binding)
         try run.start()
         let effects = try run.probed([:])
-        #expect(effects.first?.contains("'steps.look.results[0].serving' \(phrase): ") == true, "\(effects)")
+        let subject = isFirstRelease ? "'steps.look.results[0].serving'" : "the condition"
+        #expect(effects.first?.contains("\(subject) \(phrase): ") == true, "\(effects)")
     }
 }

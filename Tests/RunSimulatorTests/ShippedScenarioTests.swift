@@ -19,7 +19,7 @@ import Testing
         }
         let seen = result.timeline.filter { $0.kind == .monitor && $0.text == "is down" }
         #expect(seen.map { $0.at.milliseconds / 1_000 } == [0, 30, 45])
-        #expect(try time(.trigger, "is true; pending for 15s").isAbout(seconds: 45))
+        #expect(try time(.trigger, "true, pending for 15s").isAbout(seconds: 45))
         #expect(try time(.trigger, "fired").isAbout(seconds: 60))
         #expect(try result.moment(of: "recover_brokers[0]/start_broker").isAbout(seconds: 90))
         let validated = try #require(

@@ -92,7 +92,7 @@ import Testing
             "- id: done\n  finish: { outcome: succeeded }",
             "timeline: [{ at: 1s, kill: kafka2 }]\nmonitors: { every: 10s }"
         )
-        #expect(try result.entry(.trigger, "is true; pending for 20s").at.milliseconds / 1_000 == 10)
+        #expect(try result.entry(.trigger, "true, pending for 20s").at.milliseconds / 1_000 == 10)
         #expect(try #require(result.startedAt).milliseconds / 1_000 == 30)
     }
 

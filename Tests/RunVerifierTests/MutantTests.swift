@@ -124,7 +124,7 @@ import Testing
             runbook: roll,
             old: "require: brokers.all(b, b.serving) && quorum_is_up",
             new: "require: quorum_is_up",
-            breaks: "never 'restart_broker' unless brokers"
+            breaks: "never 'restart_broker' unless all of brokers"
         ),
         Mutant(
             name: "logs are not copied before controllers start",

@@ -260,7 +260,7 @@ import Testing
               - { id: tell, notify: { channels: [oncall], message: failed } }
             """
         let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(on: text)
-        let trace = try #require(report.trace(of: "never 'restart' unless \(condition) in the actual cluster"))
+        let trace = try #require(report.trace(of: report.items[0].text))
         #expect(trace.violation.hasSuffix("zk3 is down; zk1, zk2 are running without a leader"), "\(trace.violation)")
     }
 }

@@ -92,7 +92,9 @@ import Testing
         )
         #expect(coverage.exempted.map(\.because) == ["it is not so", "it is not so"])
         #expect(report.refuted == [])
-        #expect(report.text().contains("  runbook.yaml:23: may_i, denied → hand_over\n"))
+        #expect(
+            report.text().contains("  runbook.yaml:23: Start the members that are down? [may_i], denied → hand_over\n")
+        )
     }
 
     @Test func `a filtered test run reports no coverage`() throws {

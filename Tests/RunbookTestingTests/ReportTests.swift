@@ -40,7 +40,7 @@ import Testing
                         expected             │ actual
                       = look                 │ T+10s        look
                       = is_any_down          │ T+10s10ms    is_any_down
-                      = may_i                │ T+10s10ms    may_i
+                      = may_i                │ T+10s10ms    Start the members that are down? [may_i]
                       - start_each           │              –
                         ...                  │ T+1m10s10ms  hand_over
                                              │ T+1m10s10ms  critical to oncall: No action taken: denied by ada

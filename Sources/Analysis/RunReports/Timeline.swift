@@ -132,7 +132,7 @@ package struct Timeline: Sendable {
         case .stop(let effect): return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): stopping")]
         case .openGate(let gate) where gate.kind != .approval:
             let head =
-                "\(self.name(of: gate.step)): waiting for \(gate.awaited) (timeout \(gate.deadline.elapsed(since: at).rounded))"
+                "\(self.name(of: gate.step).beforeClause) waiting for \(gate.awaited) (timeout \(gate.deadline.elapsed(since: at).rounded))"
             return [Line(at: at, weight: .main, text: head)]
                 + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }
                 + gate.commands(in: self.run).map { Line(at: at, weight: .detail, text: $0) }
@@ -141,7 +141,7 @@ package struct Timeline: Sendable {
             let left = gate.deadline.elapsed(since: at)
             let how = "To approve: selfheal approve \(gate.approveArguments(in: self.run))"
             let head =
-                "\(self.name(of: gate.step)): waiting for \(gate.needed.counted("approval")) from \(who) (timeout "
+                "\(self.name(of: gate.step).beforeClause) waiting for \(gate.needed.counted("approval")) from \(who) (timeout "
                 + "\(left.rounded)). \(how)"
             return [Line(at: at, weight: .main, text: head)]
                 + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }
@@ -254,7 +254,7 @@ package struct Timeline: Sendable {
             case .skipped: "– \(outcome)"
             case .failed: "✗ \(outcome)"
             case .decided where verb == "choose": "◆ \(name)\(why)"
-            case .decided: "◆ \(name): \(result.word)\(result.reason.map { " – \($0)" } ?? "")"
+            case .decided: "◆ \(name.beforeClause) \(result.word)\(result.reason.map { " – \($0)" } ?? "")"
             case .finished: "■ \(name): \(result.word)"
             }
         let source = Self.isInstantaneous(verb) ? label?.source : nil
@@ -283,7 +283,7 @@ package struct Timeline: Sendable {
 
     /// The step's name before a verb; a title is a sentence of its own, so it ends with a colon.
     private func subject(_ step: StepKey) -> String {
-        self.isPlain(step) ? step.text : "\(self.name(of: step)):"
+        self.isPlain(step) ? step.text : self.name(of: step).beforeClause
     }
 
     private func showsOutput(of effect: EffectID) -> Bool {
@@ -385,5 +385,12 @@ extension Ignored {
         case .settlement(let step, let reason): "ignored at \(step): \(reason)"
         case .earlyClock: "ignored: a timer fired early"
         }
+    }
+}
+
+extension String {
+    /// The name with a colon, unless it is a question.
+    fileprivate var beforeClause: String {
+        self.hasSuffix("?") ? self : "\(self):"
     }
 }

@@ -172,6 +172,9 @@ struct ConditionValues {
         if let owner = node.owner.flatMap({ inspector.value(of: $0) }), owner.isNamed {
             subject = owner.displayName
         }
+        if case .bool(let holds) = value, name.hasPrefix("succeeded of ") {
+            return [Statement(text: "\(name.dropFirst("succeeded of ".count)) has \(holds ? "" : "not ")succeeded")]
+        }
         guard case .bool(let holds) = value, Paraphrase.adjectives.contains(name) || name == "answered" else {
             return [Statement(subject: subject, text: "\(name) is \(Self.shown(value))")]
         }
