@@ -27,7 +27,7 @@ import Testing
               - title: Restart each member
                 for_each: { as: member, in: ensemble }
                 steps:
-                  - { title: Restart it, run: { targets: member, service: zookeeper, do: restart } }
+                  - { title: Restart it, run: { targets: member, command: [restart], effect: changes } }
         """,
         head: "report_to: [oncall]\nif_failed: escalate"
     )

@@ -136,7 +136,8 @@ extension PlanPreview.Step {
         }
         var lines: [String] = []
         if case .choose(let action) = self.state.action, let check = self.state.check {
-            if self.state.shownTitle == self.state.title || check.condition.paraphrase == nil {
+            // The heading has either the author's title or the paraphrase.
+            if check.condition.paraphrase == nil ? self.state.title == nil : self.state.shownTitle == self.state.title {
                 lines.append("check   \(check.condition.words.shortened(to: room))")
             }
             let exits = [

@@ -13,7 +13,7 @@ struct GraphLayout {
     private static let indent = 14
     private static let laneWidth = 8
     /// The number of characters of a name and its label that fit into a box.
-    private static let lineLength = 52
+    private static let lineLength = 49
 
     private let graph: StepGraph
     /// The state of each step that a run has entered.
@@ -76,7 +76,7 @@ struct GraphLayout {
         let label =
             self.iterations[node.id].map { Self.shortened($0, to: 24) } ?? word
             + (escalates && state == nil ? " ↗" : "")
-        let room = max(8, Self.lineLength - label.count - node.depth * 2)
+        let room = max(8, Self.lineLength - label.count - node.depth * 2 - (node.isMutating ? 5 : 0))
         return [
             "x": x, "y": y, "width": Self.boxWidth - x, "height": Self.boxHeight, "textX": x + 8, "textY": y + 17,
             "labelX": Self.boxWidth - 8, "radius": node.kind == "end" ? Self.boxHeight / 2 : 4,
