@@ -46,7 +46,7 @@ import Testing
         #expect(run.acts.isEmpty && run.finish?.outcome == .failed)
     }
 
-    @Test(arguments: ["ensemble[1]", "\"'zk2'\""])
+    @Test(arguments: ["\"ensemble[1]\"", "\"'zk2'\""])
     func `a call passes a node or its name, with fresh facts`(argument: String) throws {
         let called = Self.one + "  - \(Self.stop)\n    when: parameters.host.serving"
         let text = runbook("  - call: { runbook: one, with: { host: \(argument) } }")

@@ -27,8 +27,8 @@ import Testing
         prover.parameters["width"] = .int(width)
         let verdict = try prover.report(on: plan).items.first { $0.text.contains("at most 1") }?.verdict
         let isViolated = if case .violated? = verdict { true } else { false }
-        let isHeld = if case .holds? = verdict { true } else { false }
-        #expect(isProved ? isHeld : isViolated, "\(String(describing: verdict))")
+        let holds = if case .holds? = verdict { true } else { false }
+        #expect(isProved ? holds : isViolated, "\(String(describing: verdict))")
     }
 
     @Test func `labels single out members of a quorum, and add other nodes`() throws {
@@ -39,6 +39,6 @@ import Testing
             )
         )
         let nodes = SyntheticInventory.make(for: plan, parameters: [:], counts: [:]).nodes
-        #expect(nodes.map { "\($0.name) \($0.labels["tier"] ?? "-")" } == ["zk1 a", "zk2 -", "zk3 -", "web1 b"])
+        #expect(nodes.map { "\($0.name) \($0.labels["tier"] ?? "-")" } == ["web1 b", "zk1 a", "zk2 -", "zk3 -"])
     }
 }

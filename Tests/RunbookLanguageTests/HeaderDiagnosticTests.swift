@@ -162,13 +162,13 @@ import Testing
         expectProblem(
             103,
             "parameter 'speed' needs 'type'",
-            help: "use one of string, int, bool, duration, enum, secret",
+            help: "use one of string, int, bool, duration, enum, secret, list, node, nodes",
             in: runbook(withHead: "parameters:\n  speed: ❶{ default: 3 }❶")
         )
         expectProblem(
             104,
             "'integer' is not a valid value for 'type'",
-            help: "use one of string, int, bool, duration, enum, secret",
+            help: "use one of string, int, bool, duration, enum, secret, list, node, nodes",
             in: runbook(withHead: "parameters:\n  speed: { type: ❶integer❶ }")
         )
         expectProblem(
