@@ -67,7 +67,7 @@ extension IntegrationTests {
             #expect(alone.status == 0, "\(alone)")
             let check = try await Selfheal.run(["check"] + files)
             #expect(check.status == 1, "\(check)")
-            #expect(check.complaint.contains("examples/first_runbook.yaml: 12 steps, no errors, no warnings"))
+            #expect(check.complaint.contains("examples/first_runbook.yaml: 9 steps, no errors, no warnings"))
             #expect(check.output.contains("'controllers' is empty: no node has the role 'kraft_controller'"))
         }
 

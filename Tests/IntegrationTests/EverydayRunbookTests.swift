@@ -90,7 +90,7 @@ struct EverydayRunbookTests {
         for (directory, pattern) in [("my logs", "*.gz"), ("\(logs)/none", "*.gz"), (logs, "../data/*")] {
             let run = try host.start("free_disk_space", "node=web1", "directory=\(directory)", "pattern=\(pattern)")
             let outcome = try await run.end()
-            #expect(outcome.status == 1 && "\(outcome)".contains("not_measured"), "\(outcome)")
+            #expect(outcome.status == 1 && "\(outcome)".contains("No file was deleted"), "\(outcome)")
         }
 
         let run = try host.start("free_disk_space", "node=web1", "directory=\(logs)", "pattern=*.gz")

@@ -89,7 +89,7 @@ import Testing
     ) throws {
         let page = try String(contentsOfFile: "\(Selfheal.repository)/\(path)", encoding: .utf8)
         let file = try String(contentsOfFile: "\(Selfheal.repository)/examples/first_runbook.yaml", encoding: .utf8)
-        let match = try #require(page.firstMatch(of: /\n```\n(  - id: is_any_down\n[^`]+)```\n/))
+        let match = try #require(page.firstMatch(of: /\n```\n(  - title: Is every member serving[^`]+)```\n/))
         #expect(file.contains(match.output.1))
     }
 }

@@ -94,7 +94,7 @@ struct RedisFailoverTests {
         try await site.send(1, "ACL", "SETUSER", "default", "-psync", "-sync", "-info")
         try await site.send(1, "CLIENT", "KILL", "TYPE", "replica")
         let run = try await site.failOver().end()
-        #expect(run.status == 1 && "\(run)".contains("still_running"), "\(run)")
+        #expect(run.status == 1 && "\(run)".contains("there would be two primaries"), "\(run)")
 
         kill(try #require(Int32(site.host.text(of: "redis1.pid").dropLast())), SIGSTOP)
         let second = try site.failOver()
@@ -112,7 +112,7 @@ struct RedisFailoverTests {
         defer { site.host.stop() }
         try await site.start()
         let running = try await site.failOver().end()
-        #expect(running.status == 1 && "\(running)".contains("still_running"), "\(running)")
+        #expect(running.status == 1 && "\(running)".contains("there would be two primaries"), "\(running)")
 
         try site.host.control("stop", "redis2")
         let mistaken = try await site.failOver(from: "redis2").end()

@@ -49,7 +49,7 @@ import Testing
     @Test func `unreachable brokers are left alone`() throws {
         let result = try Self.simulateRun("timeline: [{ at: 1m, cut: [kafka1, kafka2, kafka3] }]")
         #expect(result.outcome == .escalated)
-        #expect(result.path == ["look", "who_is_down", "cannot_tell", "stop_unseen"])
+        #expect(result.commands == [] && result.text.contains("too many nodes are unreachable"))
     }
 
     @Test func `another broker failure during the wait escalates`() throws {
@@ -58,7 +58,7 @@ import Testing
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
-        #expect(result.path.suffix(2) == ["hand_over", "give_up"])
+        #expect(result.path.last == "no_other_broker_has_failed")
     }
 
     @Test func `brokers that recover on their own are left alone`() throws {

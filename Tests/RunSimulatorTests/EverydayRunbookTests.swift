@@ -26,7 +26,7 @@ import Testing
         )
         #expect(result.outcome == .succeeded)
         #expect(result.commands == ["zk2: script", "zk2: start zookeeper", "zk2: start zookeeper (attempt 2)"])
-        #expect(result.path.last == "done")
+        #expect(result.path.last == "succeeded")
     }
 
     @Test func `a rolling restart restarts every member once, and the leader last`() throws {
@@ -53,6 +53,6 @@ import Testing
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["zk1: restart zookeeper", "zk2: restart zookeeper"])
-        #expect(result.path.suffix(2) == ["hand_over", "give_up"])
+        #expect(result.text.contains("critical to oncall: Stopped at"))
     }
 }

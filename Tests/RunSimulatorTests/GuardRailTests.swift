@@ -178,7 +178,7 @@ import Testing
             in: SimulationFixture.scenario("quorum_down_watched")
         )
         #expect(result.outcome == .succeeded && result.isSuccessful, "\(result.text)")
-        #expect(result.path.filter { $0 == "may_it_start" || $0 == "done" }.count == 4, "\(result.path)")
+        #expect(result.path.filter { $0 == "may_it_start" || $0 == "succeeded" }.count == 4, "\(result.path)")
         #expect(result.text.contains("3 of 3 kafka_broker nodes, 0 of 3 zookeeper nodes serving"), "\(result.text)")
         let rests = try result.entry(.trigger, "delayed: ")
         #expect(rests.text.contains("its cooldown of 30m"), "\(rests.text)")

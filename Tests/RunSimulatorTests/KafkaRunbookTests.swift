@@ -57,19 +57,19 @@ import Testing
     }
 
     @Test(arguments: [
-        ("start:", "timeline: [{ at: 0s, kill: kafka3 }]\nstart:", "not_whole"),
-        ("start:", "timeline: [{ at: 0s, cut: kafka3 }]\nstart:", "not_whole"),
-        ("start:", "answers: [{ kafka: { reassigning: 1 } }]\nstart:", "being_moved"),
-        ("start:", "timeline: [{ at: 0s, kill: [zk1, zk2] }]\nstart:", "not_checked"),
-        ("brokers: 4", "brokers: 4\n  min_insync_replicas: 3", "no_spare"),
+        ("start:", "timeline: [{ at: 0s, kill: kafka3 }]\nstart:", "may be under-replicated"),
+        ("start:", "timeline: [{ at: 0s, cut: kafka3 }]\nstart:", "may be under-replicated"),
+        ("start:", "answers: [{ kafka: { reassigning: 1 } }]\nstart:", "are being moved"),
+        ("start:", "timeline: [{ at: 0s, kill: [zk1, zk2] }]\nstart:", "min.insync.replicas are unknown"),
+        ("brokers: 4", "brokers: 4\n  min_insync_replicas: 3", "need all of their replicas"),
     ])
     func `no rolling restart runs on a degraded cluster or during other maintenance`(
         old: String,
         new: String,
-        step: String
+        reason: String
     ) throws {
         let result = try Self.roll([(old, new)])
-        #expect(result.outcome == .escalated && result.path.contains(StepKey(step)), "\(result.text)")
+        #expect(result.outcome == .escalated && result.text.contains(reason), "\(result.text)")
         #expect(result.commands == [])
     }
 
@@ -114,27 +114,27 @@ import Testing
     @Test func `under-replication without a common cause changes no broker`() throws {
         let result = try Self.simulateRun("under_replicated_partitions", "replicas_lag_everywhere")
         #expect(result.outcome == .escalated && result.commands == [])
-        #expect(result.path.suffix(2) == ["no_common_cause", "stop_without_suspect"])
+        #expect(result.text.contains("replicas are out of sync on several"))
     }
 
     @Test(arguments: [
         (
             "offline: 0 } }\n  - { kafka: { under_replicated: 0",
-            "offline: 0, reassigning: 1 } }\n  - { kafka: { under_replicated: 0", "being_moved"
+            "offline: 0, reassigning: 1 } }\n  - { kafka: { under_replicated: 0", "being moved"
         ),
         (
             "offline: 0 } }\n  - { kafka: { under_replicated: 0", "offline: 2 } }\n  - { kafka: { under_replicated: 0",
-            "without_leader"
+            "have no leader"
         ),
-        ("answer: grant", "answer: deny", "hand_over"),
-        ("missed-by-all,", "missed-by-all, exit_status: 3,", "cannot_tell"),
-        ("from: 12m", "from: 2m", "tell_recovery"),
-        ("people:", "timeline: [{ at: 10s, kill: [kafka2, kafka3] }]\npeople:", "a_cascade"),
-        ("people:", "timeline: [{ at: 10s, cut: kafka2 }]\npeople:", "cannot_tell"),
+        ("answer: grant", "answer: deny", "denied by"),
+        ("missed-by-all,", "missed-by-all, exit_status: 3,", "no clear result"),
+        ("from: 12m", "from: 2m", "is fully replicated again"),
+        ("people:", "timeline: [{ at: 10s, kill: [kafka2, kafka3] }]\npeople:", "Use runbook cascade_failure"),
+        ("people:", "timeline: [{ at: 10s, cut: kafka2 }]\npeople:", "no clear result"),
     ])
-    func `no broker is changed unless it is known to be the cause`(old: String, new: String, step: String) throws {
+    func `no broker is changed unless it is known to be the cause`(old: String, new: String, reason: String) throws {
         let result = try Self.simulateRun("under_replicated_partitions", "broker_lags", changing: [(old, new)])
-        #expect(result.path.contains(StepKey(step)), "\(result.text)")
+        #expect(result.text.contains(reason), "\(result.text)")
         #expect(result.commands == [])
     }
 
@@ -206,17 +206,17 @@ import Testing
     }
 
     @Test(arguments: [
-        ("ssh: lag-within, exit_status: 1", "ssh: lag-within, exit_status: 0", "not_needed"),
-        ("ssh: lag-within, exit_status: 1", "ssh: lag-within, exit_status: 3", "cannot_tell"),
-        ("ssh: lag-shrinks, exit_status: 1", "ssh: lag-shrinks, exit_status: 0", "tell_it_catches_up"),
-        ("ssh: commits-move, exit_status: 1", "ssh: commits-move, exit_status: 0", "too_slow"),
-        ("ssh: group-state,", "ssh: group-state, exit_status: 4,", "never_settles"),
-        ("ssh: group-state,", "ssh: group-state, exit_status: 2,", "cannot_tell"),
-        ("answers:", "timeline: [{ at: 5s, kill: kafka2 }]\nanswers:", "the_cluster_first"),
+        ("ssh: lag-within, exit_status: 1", "ssh: lag-within, exit_status: 0", "is not lagging"),
+        ("ssh: lag-within, exit_status: 1", "ssh: lag-within, exit_status: 3", "no clear result"),
+        ("ssh: lag-shrinks, exit_status: 1", "ssh: lag-shrinks, exit_status: 0", "catching up on its own"),
+        ("ssh: commits-move, exit_status: 1", "ssh: commits-move, exit_status: 0", "not catching up"),
+        ("ssh: group-state,", "ssh: group-state, exit_status: 4,", "keeps rebalancing"),
+        ("ssh: group-state,", "ssh: group-state, exit_status: 2,", "no clear result"),
+        ("answers:", "timeline: [{ at: 5s, kill: kafka2 }]\nanswers:", "under_replicated_partitions first"),
     ])
-    func `consumers are left alone when starting them would not help`(old: String, new: String, step: String) throws {
+    func `consumers are left alone when starting them would not help`(old: String, new: String, reason: String) throws {
         let result = try Self.simulateRun("consumer_lag", "consumers_stuck", changing: [(old, new)])
-        #expect(result.path.contains(StepKey(step)), "\(result.text)")
+        #expect(result.text.contains(reason), "\(result.text)")
         #expect(result.commands == [])
     }
 
@@ -241,19 +241,19 @@ import Testing
 
     @Test(arguments: [
         ("kill: controller1 }", "kill: controller1 }\n  - { at: 40s, start: controller1 }", ""),
-        ("kill: controller1", "hang: controller1", "cannot_tell"),
-        ("answer: grant", "answer: deny", "hand_over"),
-        ("answer: grant, after: 2m", "answer: never", "hand_over"),
+        ("kill: controller1", "hang: controller1", "some controllers is unknown"),
+        ("answer: grant", "answer: deny", "Stopped at may_i_start"),
+        ("answer: grant, after: 2m", "answer: never", "Stopped at may_i_start"),
         (
             "people:",
             "  - { ssh: metadata-log, on: controller1, silent: true }\n  - { ssh: metadata-log, on: controller2, exit_status: 2 }\npeople:",
-            "cannot_tell"
+            "some controllers is unknown"
         ),
     ])
     func `controllers are left alone when it is not known that a start helps`(
         old: String,
         new: String,
-        step: String
+        reason: String
     ) throws {
         let text = try SimulationFixture.text("examples/scenarios/controllers_down.yaml")
             .replacing("\n\npeople:", with: "\npeople:").replacing("start: on_trigger", with: "start: { at: 2m }")
@@ -261,7 +261,7 @@ import Testing
             SimulationFixture.plan("kraft_quorum_loss"),
             in: SimulationFixture.scenario(text: text.replacing(old, with: new))
         )
-        #expect(step.isEmpty || result.path.contains(StepKey(step)), "\(result.text)")
+        #expect(reason.isEmpty || result.text.contains(reason), "\(result.text)")
         #expect(result.commands == [])
     }
 

@@ -30,7 +30,7 @@ import Testing
         #expect(validated.at.elapsed(since: Instant(milliseconds: 0)).isAbout(seconds: 300))
         #expect(try result.moment(of: "recover_brokers[1]/start_broker").isAbout(seconds: 420))
         #expect(result.commands == ["kafka1: start kafka", "kafka2: start kafka", "kafka3: start kafka"])
-        #expect(result.path.contains("announce") && result.path.last == "done")
+        #expect(result.text.contains("info to oncall: kafka-prod has recovered"))
     }
 
     @Test func `members that are down are started one at a time, and brokers are left alone`() throws {
@@ -78,7 +78,7 @@ import Testing
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
-        #expect(result.path.suffix(2) == ["hand_over", "give_up"])
+        #expect(result.path.last == "allow_rebuild")
         #expect(try #require(result.duration).isAbout(seconds: 15 * 60))
         #expect(try result.entry(.notice, "1 of 2 approvals when the time was up").text.contains("critical to oncall"))
     }
@@ -90,7 +90,7 @@ import Testing
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
-        #expect(result.path == ["look", "route", "cannot_tell", "stop_here"])
+        #expect(result.text.contains("the state of some members is unknown"))
         // The probe runs into its timeout, because no node answers.
         #expect(try #require(result.duration).isAbout(seconds: 10))
     }

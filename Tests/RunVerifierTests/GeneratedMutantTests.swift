@@ -37,13 +37,13 @@ import Testing
     ///
     /// If a listed property fails anyway, the list is wrong.
     static let spared: [String: [Spared]] = [
-        // 'still_falling' depends on the second probe. Without results it starts nothing, so the cascade is not
+        // A guard depends on the second probe. Without results it starts nothing, so the cascade is not
         // recovered.
         "cascade_failure": [Spared(property: "'look_again' before 'start_broker'", instead: success)],
-        // 'is_it_whole' needs one leader among the results, and 'roll' iterates over them. Without results, no member
+        // A guard needs one leader among the results, and 'roll' iterates over them. Without results, no member
         // is restarted.
         "rolling_restart_zookeeper": [Spared(property: "'look' before 'restart_member'", instead: success)],
-        // 'down_or_not' cannot be decided without the probe, so the run escalates and neither starts nor restarts a broker.
+        // The next condition cannot be decided without the probe, so the run escalates and neither starts nor restarts a broker.
         "broker_disk_full": [
             Spared(property: "'has_it_room' before 'start_broker'", instead: success),
             Spared(property: "'has_it_room' before 'restart_broker'", instead: success),
@@ -52,7 +52,7 @@ import Testing
         // recovers.
         "under_replicated_partitions": [
             Spared(property: "'which_are_missed' before 'restart_broker'", instead: success),
-            // 'is_it_the_same' cannot be decided without the second probe, so the run escalates and restarts nothing.
+            // The next guard cannot be decided without the second probe, so the run escalates and restarts nothing.
             Spared(property: "'complaints_again' before 'restart_broker'"),
         ],
     ]

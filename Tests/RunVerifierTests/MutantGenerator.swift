@@ -55,6 +55,7 @@ struct MutantGenerator {
                 }
             case .everyPathNotifies(let channel, _):
                 return self.mutant("'\(channel)' is not told", breaks: property) { plan in
+                    plan.reportTo = plan.reportTo.map { _ in ["nobody"] }
                     plan.changeAll { state in
                         if case .notify(var action) = state.action {
                             action.channels = ["nobody"]
