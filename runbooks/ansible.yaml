@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Runs an Ansible playbook on the engine's machine, limited to the named nodes, and reports each host's result.
-#
-# With 'recover', which the triggers set, the playbook is a repair: it runs only while the node is still down and the
-# cluster has a quorum without it, and the node must serve afterwards.
 runbook: ansible
 title: Run an Ansible playbook on some nodes, or repair a node with one
 severity: warning
+description: |
+  Runs an Ansible playbook on the engine's machine, limited to the named nodes, and reports each host's result.
+
+  With 'recover', which the triggers set, the playbook is a repair: it runs only while the node is still down and the
+  cluster has a quorum without it, and the node must serve afterwards.
 
 parameters:
   playbook: { type: string, default: "", description: "The playbook's absolute path on the engine's machine; required" }

@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Launches an AWX job template for the named nodes, follows the job, and cancels it if the run ends first.
-#
-# AWX ignores the limit of a launch unless the template prompts for one, and the job then runs on all of the template's
-# hosts. The runbook therefore reads the template before the launch, and checks the job's limit after it.
 runbook: awx_job
 title: Run an AWX job template on some nodes, and follow the job to its end
 severity: warning
+description: |
+  Launches an AWX job template for the named nodes, follows the job, and cancels it if the run ends first.
+
+  AWX ignores the limit of a launch unless the template prompts for one, and the job then runs on all of the template's
+  hosts. The runbook therefore reads the template before the launch, and checks the job's limit after it.
 
 parameters:
   template: { type: int, description: The id of the job template }

@@ -1,15 +1,15 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Frees space on brokers whose data disk is full or nearly full. A broker with a full disk takes the log directory
-# offline or stops. A restart does not help until there is free space. Replicas grow at the same rate, so other disks
-# are probably close to full too.
-#
-# The runbook never deletes segment files directly, because the broker's index and its followers would then disagree. It
-# deletes records by lowering the topic's retention, and restores the retention however the run ends.
 runbook: broker_disk_full
 title: Free disk space on a broker, deleting records only with approval
 severity: critical
 owner: kafka-platform
+description: |
+  Frees space on brokers whose data disk is full or nearly full. A broker with a full disk takes the log directory
+  offline or stops. A restart does not help until there is free space. Replicas grow at the same rate, so other disks
+  are probably close to full too.
+
+  The runbook never deletes segment files directly, because the broker's index and its followers would then disagree. It
+  deletes records by lowering the topic's retention, and restores the retention however the run ends.
 
 parameters:
   data_folder: { type: string, default: /var/lib/kafka, description: "The brokers' log.dirs, separated by commas" }

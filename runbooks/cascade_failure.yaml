@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Recovers a cluster in which two or more brokers are down. The cause may still be present, and a starting broker adds
-# replication load to the remaining ones. The runbook therefore waits until no more brokers fail, then starts one broker
-# at a time and waits for it to serve and catch up. It escalates at the first broker that does not come back.
-#
-# A combined node (broker and KRaft controller in one process) cannot serve until a majority of the controllers is
-# running. If the quorum was lost with the brokers, the nodes that it needs are started first, with no pause between
-# them.
 runbook: cascade_failure
 title: Recover several failed brokers, one at a time
 severity: critical
 owner: kafka-platform
+description: |
+  Recovers a cluster in which two or more brokers are down. The cause may still be present, and a starting broker adds
+  replication load to the remaining ones. The runbook therefore waits until no more brokers fail, then starts one broker
+  at a time and waits for it to serve and catch up. It escalates at the first broker that does not come back.
+
+  A combined node (broker and KRaft controller in one process) cannot serve until a majority of the controllers is
+  running. If the quorum was lost with the brokers, the nodes that it needs are started first, with no pause between
+  them.
 
 parameters:
   settle_time:

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Reads the certificates that the servers present, and warns of those that expire soon, are not trusted or cannot be
-# read. It changes nothing.
 runbook: certificate_expiry
 title: Warn of TLS certificates that expire soon
 severity: warning
+description: |
+  Reads the certificates that the servers present, and warns of those that expire soon, are not trusted or cannot be
+  read. It changes nothing.
 
 settings:
   certificate_warning_days: { type: int, default: 30, description: A certificate with fewer days left causes a warning }

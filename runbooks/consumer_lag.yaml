@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Diagnoses a lagging consumer group. The cause is usually in the consumers: they are down, blocked or rebalancing
-# constantly. The runbook starts consumers that are down, and otherwise reports its findings to their owner.
-#
-# The runbook never moves offsets, because the group would lose the skipped records.
 runbook: consumer_lag
 title: Diagnose a lagging consumer group, and start consumers that are down
 severity: warning
 owner: kafka-platform
+description: |
+  Diagnoses a lagging consumer group. The cause is usually in the consumers: they are down, blocked or rebalancing
+  constantly. The runbook starts consumers that are down, and otherwise reports its findings to their owner.
+
+  The runbook never moves offsets, because the group would lose the skipped records.
 
 parameters:
   group: { type: string, description: The consumer group }

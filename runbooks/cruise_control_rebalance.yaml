@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Shows Cruise Control's proposal to an approver, starts a throttled rebalance, and follows its task to the end.
-#
-# Cruise Control answers a rebalance request before any replica has moved, so only the status of the task shows the result.
-# The run finds its task by the reason that it gave, which also works if the response was lost.
 runbook: cruise_control_rebalance
 title: Rebalance the brokers with Cruise Control, and follow its task to the end
 severity: warning
+description: |
+  Shows Cruise Control's proposal to an approver, starts a throttled rebalance, and follows its task to the end.
+
+  Cruise Control answers a rebalance request before any replica has moved, so only the status of the task shows the result.
+  The run finds its task by the reason that it gave, which also works if the response was lost.
 
 parameters:
   throttle: { type: int, default: 50000000, description: "The replication throttle of each broker, in bytes per second" }

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Deletes old files from one directory after an approval, if its file system is too full. It deletes only regular files
-# that match the pattern and the age, follows no symbolic link below the directory, and stays on the directory's file system.
 runbook: free_disk_space
 title: Delete old files from one directory if its file system is too full
 severity: warning
+description: |
+  Deletes old files from one directory after an approval, if its file system is too full. It deletes only regular files
+  that match the pattern and the age, follows no symbolic link below the directory, and stays on the directory's file system.
 
 parameters:
   node: { type: string, description: The name of the node in the configuration }

@@ -1,17 +1,17 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Restores a leader among the controllers of a KRaft cluster. Without one, brokers keep serving with their last
-# metadata, but no partition leader can be elected, in-sync replica sets cannot change, and a restarted broker cannot
-# rejoin. The runbook therefore never touches a running broker.
-#
-# A controller that is down is started only if it has its metadata log. Two empty controllers would elect one of
-# themselves, and the cluster would lose every topic. Kafka refuses to start on an unformatted directory, and this
-# runbook never formats one. A combined node (broker and controller in one process) is started like any other
-# controller.
 runbook: kraft_quorum_loss
 title: Restore the KRaft controller quorum from the existing metadata logs
 severity: critical
 owner: kafka-platform
+description: |
+  Restores a leader among the controllers of a KRaft cluster. Without one, brokers keep serving with their last
+  metadata, but no partition leader can be elected, in-sync replica sets cannot change, and a restarted broker cannot
+  rejoin. The runbook therefore never touches a running broker.
+
+  A controller that is down is started only if it has its metadata log. Two empty controllers would elect one of
+  themselves, and the cluster would lose every topic. Kafka refuses to start on an unformatted directory, and this
+  runbook never formats one. A combined node (broker and controller in one process) is started like any other
+  controller.
 
 parameters:
   metadata_folder: { type: string, default: /var/lib/kafka, description: The controllers' metadata.log.dir }

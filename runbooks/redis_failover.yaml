@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Replaces a failed Redis primary with the replica that has received the most data. Two writable primaries would accept
-# conflicting writes, so a replica is promoted only after the old primary is stopped, or its host is fenced.
 runbook: redis_failover
 title: Promote the most current Redis replica after its primary has failed
 severity: critical
+description: |
+  Replaces a failed Redis primary with the replica that has received the most data. Two writable primaries would accept
+  conflicting writes, so a replica is promoted only after the old primary is stopped, or its host is fenced.
 
 parameters:
   primary: { type: string, description: The name of the failed primary in the configuration }

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Restarts the web service of one node if it refuses connections or answers with a server error. The repair counts only
-# if the service is still healthy after a settling time, so that a crash loop is not reported as a success.
 runbook: restart_http_service
 title: Restart the web service of one node, and check that it stays healthy
 severity: warning
+description: |
+  Restarts the web service of one node if it refuses connections or answers with a server error. The repair counts only
+  if the service is still healthy after a settling time, so that a crash loop is not reported as a success.
 
 parameters:
   node: { type: string, description: The name of the node in the configuration }

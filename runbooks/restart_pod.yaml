@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Restarts one broker, ZooKeeper member or KRaft controller by evicting its pod. It needs no SSH.
-#
-# Kubernetes restarts a container that has crashed, and a restarted broker may need minutes to recover its logs. A
-# triggered run therefore waits before it evicts a pod. The eviction respects the pod's disruption budget.
 runbook: restart_pod
 title: Restart the pod of one node, if that is safe for the cluster
 severity: warning
 owner: kafka-platform
+description: |
+  Restarts one broker, ZooKeeper member or KRaft controller by evicting its pod. It needs no SSH.
+
+  Kubernetes restarts a container that has crashed, and a restarted broker may need minutes to recover its logs. A
+  triggered run therefore waits before it evicts a pod. The eviction respects the pod's disruption budget.
 
 parameters:
   node: { type: string, description: The name of the node in the configuration }

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Starts or restarts the service of a single node. A restart of the wrong node or at the wrong moment causes harm, so
-# the runbook checks the rest of the cluster first and saves diagnostics before it acts.
-#
-# An open port does not count as success. A member must serve this cluster's data, and the cluster must list a broker as
-# alive.
 runbook: restart_service
 title: Start or restart the service of one node, if that is safe for the cluster
 severity: warning
 owner: kafka-platform
+description: |
+  Starts or restarts the service of a single node. A restart of the wrong node or at the wrong moment causes harm, so
+  the runbook checks the rest of the cluster first and saves diagnostics before it acts.
+
+  An open port does not count as success. A member must serve this cluster's data, and the cluster must list a broker as
+  alive.
 
 parameters:
   node: { type: string, description: The name of the node in the configuration }

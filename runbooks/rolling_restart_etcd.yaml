@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Restarts every member of an etcd cluster, one at a time. The leader goes last, so that leadership changes only once.
-# The run starts only if every member is healthy, and stops at the first member that does not come back.
 runbook: rolling_restart_etcd
 title: Restart an etcd cluster one member at a time, the leader last
 severity: warning
+description: |
+  Restarts every member of an etcd cluster, one at a time. The leader goes last, so that leadership changes only once.
+  The run starts only if every member is healthy, and stops at the first member that does not come back.
 
 parameters:
   between: { type: duration, default: 30s, description: The pause after each member is healthy again }

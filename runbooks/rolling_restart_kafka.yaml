@@ -1,17 +1,17 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Restarts every broker, one at a time. The active controller goes last, so that the controller role moves only once.
-#
-# Each restart takes one replica of many partitions offline. The next broker is therefore restarted only after all
-# partitions have been fully replicated for a while; an open port or a running process does not show that. The run stops
-# at the first broker that does not come back.
-#
-# A broker that was killed recovers its logs at startup, and its port stays closed until it has finished. It gets 30
-# minutes for this and is not restarted, because recovery would start over.
 runbook: rolling_restart_kafka
 title: Restart the brokers one at a time, the active controller last
 severity: warning
 owner: kafka-platform
+description: |
+  Restarts every broker, one at a time. The active controller goes last, so that the controller role moves only once.
+
+  Each restart takes one replica of many partitions offline. The next broker is therefore restarted only after all
+  partitions have been fully replicated for a while; an open port or a running process does not show that. The run stops
+  at the first broker that does not come back.
+
+  A broker that was killed recovers its logs at startup, and its port stays closed until it has finished. It gets 30
+  minutes for this and is not restarted, because recovery would start over.
 
 parameters:
   between:

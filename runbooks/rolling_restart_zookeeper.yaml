@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Restarts every member of an ensemble, one at a time. The leader goes last, so that there is only one election. The run
-# starts only if every member is serving, and stops at the first member that does not come back.
 runbook: rolling_restart_zookeeper
 title: Restart the ensemble one member at a time, the leader last
 severity: warning
 owner: kafka-platform
+description: |
+  Restarts every member of an ensemble, one at a time. The leader goes last, so that there is only one election. The run
+  starts only if every member is serving, and stops at the first member that does not come back.
 
 parameters:
   between:

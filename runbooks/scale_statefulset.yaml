@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Changes the number of pods of a StatefulSet of brokers.
-#
-# Kubernetes removes the pods with the highest numbers, whatever they hold. The runbook therefore scales down only if each
-# of those pods is a broker of this cluster that has no replicas and is not a controller. It does not move replicas.
 runbook: scale_statefulset
 title: Scale a StatefulSet of brokers, without removing a broker that holds replicas
 severity: warning
 owner: kafka-platform
+description: |
+  Changes the number of pods of a StatefulSet of brokers.
+
+  Kubernetes removes the pods with the highest numbers, whatever they hold. The runbook therefore scales down only if each
+  of those pods is a broker of this cluster that has no replicas and is not a controller. It does not move replicas.
 
 parameters:
   namespace: { type: string, description: The namespace of the StatefulSet }

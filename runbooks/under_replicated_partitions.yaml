@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Repairs under-replicated partitions. The broker that reports them is their leader and is healthy; restarting it would
-# take the last good copies offline. The runbook finds the one broker that is missing from all of these partitions, and
-# touches no other.
 runbook: under_replicated_partitions
 title: Find and recover the broker that causes under-replicated partitions
 severity: warning
 owner: kafka-platform
+description: |
+  Repairs under-replicated partitions. The broker that reports them is their leader and is healthy; restarting it would
+  take the last good copies offline. The runbook finds the one broker that is missing from all of these partitions, and
+  touches no other.
 
 parameters:
   patience:

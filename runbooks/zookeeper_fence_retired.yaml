@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Stops ZooKeeper on hosts that zookeeper_hosts_lost retired and that have returned, and keeps it from starting again. Old members that
-# are a majority of the old ensemble elect a leader among themselves, and serve stale data to any client that still lists them.
-#
-# The data stays on the disk, because it may hold writes that the new ensemble lacks.
 runbook: zookeeper_fence_retired
 title: Fence retired ZooKeeper members that have returned
 severity: critical
 owner: kafka-platform
+description: |
+  Stops ZooKeeper on hosts that zookeeper_hosts_lost retired and that have returned, and keeps it from starting again. Old members that
+  are a majority of the old ensemble elect a leader among themselves, and serve stale data to any client that still lists them.
+
+  The data stays on the disk, because it may hold writes that the new ensemble lacks.
 
 settings:
   zookeeper_config:

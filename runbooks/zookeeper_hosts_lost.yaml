@@ -1,17 +1,17 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Restores a ZooKeeper quorum after a majority of the hosts has failed permanently.
-#
-# Edit the configuration first. 'zookeeper_nodes' lists the new ensemble: the survivors, and replacement hosts if there
-# are any. The lost hosts move to 'nodes' with the role retired_zookeeper, so that no runbook or guard rail starts or
-# counts them again.
-#
-# Old members that return still list the survivors. The new ensemble therefore moves to other quorum and election ports,
-# which they do not know. It also skips 1000 epochs, so that old members reject the clients that have used it.
 runbook: zookeeper_hosts_lost
 title: Restore a ZooKeeper quorum after hosts were permanently lost
 severity: critical
 owner: kafka-platform
+description: |
+  Restores a ZooKeeper quorum after a majority of the hosts has failed permanently.
+
+  Edit the configuration first. 'zookeeper_nodes' lists the new ensemble: the survivors, and replacement hosts if there
+  are any. The lost hosts move to 'nodes' with the role retired_zookeeper, so that no runbook or guard rail starts or
+  counts them again.
+
+  Old members that return still list the survivors. The new ensemble therefore moves to other quorum and election ports,
+  which they do not know. It also skips 1000 epochs, so that old members reject the clients that have used it.
 
 parameters:
   quorum_port:

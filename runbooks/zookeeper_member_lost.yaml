@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Resynchronizes one member of a healthy ensemble whose data is lost or damaged. Once its data directory is empty, the
-# member fetches the data from the others.
-#
-# Wiping a member can destroy the last copy: if empty members formed the current quorum, the member that cannot join is
-# the one with the data. The runbook therefore checks three things first: all other members are serving, they serve this
-# cluster's data, and that data is no older than the member's own. Nothing is deleted; the old data is moved aside on
-# the same disk.
 runbook: zookeeper_member_lost
 title: Resynchronize a ZooKeeper member whose data is lost or damaged
 severity: critical
 owner: kafka-platform
+description: |
+  Resynchronizes one member of a healthy ensemble whose data is lost or damaged. Once its data directory is empty, the
+  member fetches the data from the others.
+
+  Wiping a member can destroy the last copy: if empty members formed the current quorum, the member that cannot join is
+  the one with the data. The runbook therefore checks three things first: all other members are serving, they serve this
+  cluster's data, and that data is no older than the member's own. Nothing is deleted; the old data is moved aside on
+  the same disk.
 
 parameters:
   member: { type: string, description: The name of the member in the configuration }

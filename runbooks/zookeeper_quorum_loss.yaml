@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Restores the quorum of a ZooKeeper ensemble. Usually members are only down, and the runbook starts them one at a time.
-#
-# If a majority has lost its data, starting the empty members first would silently destroy or fork the last copy. The
-# runbook therefore starts and verifies the members with data first, and then the empty ones, one at a time.
 runbook: zookeeper_quorum_loss
 title: Restore a ZooKeeper quorum without losing or forking its data
 severity: critical
 owner: kafka-platform
+description: |
+  Restores the quorum of a ZooKeeper ensemble. Usually members are only down, and the runbook starts them one at a time.
+
+  If a majority has lost its data, starting the empty members first would silently destroy or fork the last copy. The
+  runbook therefore starts and verifies the members with data first, and then the empty ones, one at a time.
 
 parameters:
   stop_brokers:

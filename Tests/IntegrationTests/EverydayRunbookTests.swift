@@ -11,7 +11,7 @@ struct EverydayRunbookTests {
     @Test(arguments: [
         ("restart_http_service", ["node=web1"]), ("certificate_expiry", []), ("rolling_restart_etcd", []),
         ("free_disk_space", ["node=web1", "directory=/var/log", "pattern=*.gz"]),
-        ("redis_failover", ["primary=redis1"]),
+        ("redis_failover", ["primary=redis1"]), ("reboot_host", []),
     ])
     func `verify proves every property`(runbook: String, parameters: [String]) async throws {
         // With engine crashes, this search takes 20 s in a debug build.
