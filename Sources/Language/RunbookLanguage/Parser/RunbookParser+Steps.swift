@@ -32,8 +32,8 @@ extension RunbookParser {
 
     private func step(_ node: YAMLNode) -> Block.Step? {
         let written = node.mapping?.map(\.key).filter { Self.verbs.contains($0.text) } ?? []
-        // Beside another verb, `if` is a mistake for `when`.
-        let word = written.first { $0.text != "if" } ?? written.first
+        // Beside another verb, an `if` without `then` is a mistake for `when`.
+        let word = written.first { $0.text != "if" || node["then"] != nil } ?? written.first
         let table = KeyTable.step(withVerb: word?.text)
         guard var reader = MappingReader(node, what: "a step", keys: table, sink: self.sink, help: Self.stepHelp) else {
             return nil
@@ -47,7 +47,8 @@ extension RunbookParser {
             step.name = Spanned(name, at: node["title"]?.span ?? word?.span ?? node.span)
             step.own.origin = .unnamed
         }
-        step.verb = self.verb(&reader, among: word == nil || word?.text == "if" ? Self.verbs : Self.verbsBesidesIf)
+        let isIfAVerb = word == nil || word?.text == "if" || node["then"] != nil
+        step.verb = self.verb(&reader, among: isIfAVerb ? Self.verbs : Self.verbsBesidesIf)
         step.own.maxVisits = reader.int("max_visits")
         if word?.text == "if" || word?.text == "ensure" {
             step.keys.title = reader.plainText("title")

@@ -16,6 +16,9 @@ extension RunbookParser {
     func verb(_ reader: inout MappingReader, among verbs: [String]) -> Spanned<VerbSyntax>? {
         guard let (pair, second) = reader.choice(of: verbs) else {
             let strange = reader.unknownKeys
+            // A group has `steps` in place of a verb.
+            let isGroup = verbs.contains("if") && strange.contains { DidYouMean.typo(for: $0, among: ["steps"]) != nil }
+            let verbs = isGroup ? verbs + ["steps"] : verbs
             let misspelt = strange.first { DidYouMean.suggestion(for: $0, among: verbs) != nil }
             let place = (misspelt ?? strange.first).flatMap { reader.keySpan($0) } ?? reader.span
             self.sink.report(
@@ -34,6 +37,7 @@ extension RunbookParser {
                 .severalVerbs(word, second.text, in: reader.what, at: second.span, first: pair.key.span)
             )
             // With two verbs in one step, the other keys cannot be checked.
+            _ = reader.claim(reader.unknownKeys)
             return Spanned(.invalid, at: pair.key.span)
         }
         return Spanned(self.verb(word, pair.value, &reader) ?? .invalid, at: pair.key.span)
