@@ -26,9 +26,11 @@ import Testing
             for name in try Repository.names(in: parent) where name.hasSuffix(".yaml") && !name.hasPrefix("failover_") {
                 let file = try Repository.file("\(parent)/\(name)")
                 let root = YAMLDocument.parse(SourceFile(path: file.path, text: file.text), features: .runbook).root
-                for (number, script) in (root.map(Self.scripts) ?? []).enumerated() {
-                    files.append("\(name)-\(number + 1)")
-                    try script.write(to: directory.appending(path: files[files.count - 1]), atomically: false, encoding: .utf8)
+                let scripts: [String] = root.map(Self.scripts) ?? []
+                for script in scripts {
+                    let copy = "\(name)-\(files.count + 1)"
+                    try Data(script.utf8).write(to: directory.appending(path: copy))
+                    files.append(copy)
                 }
             }
         }

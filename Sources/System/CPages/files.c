@@ -20,6 +20,9 @@ static const cpages_file files[] = {
 {"console/console.js", (const unsigned char[]){
 #embed "../../../console/console.js" suffix(,)
 0}},
+{"console/description.mustache", (const unsigned char[]){
+#embed "../../../console/description.mustache" suffix(,)
+0}},
 {"console/failure.mustache", (const unsigned char[]){
 #embed "../../../console/failure.mustache" suffix(,)
 0}},
@@ -101,6 +104,9 @@ static const cpages_file files[] = {
 {"docs/language/expressions.md", (const unsigned char[]){
 #embed "../../../docs/language/expressions.md" suffix(,)
 0}},
+{"docs/language/file.md", (const unsigned char[]){
+#embed "../../../docs/language/file.md" suffix(,)
+0}},
 {"docs/language/finish.md", (const unsigned char[]){
 #embed "../../../docs/language/finish.md" suffix(,)
 0}},
@@ -115,6 +121,9 @@ static const cpages_file files[] = {
 0}},
 {"docs/language/parallel.md", (const unsigned char[]){
 #embed "../../../docs/language/parallel.md" suffix(,)
+0}},
+{"docs/language/parameters.md", (const unsigned char[]){
+#embed "../../../docs/language/parameters.md" suffix(,)
 0}},
 {"docs/language/pause.md", (const unsigned char[]){
 #embed "../../../docs/language/pause.md" suffix(,)
@@ -136,6 +145,9 @@ static const cpages_file files[] = {
 0}},
 {"docs/language/set.md", (const unsigned char[]){
 #embed "../../../docs/language/set.md" suffix(,)
+0}},
+{"docs/language/structure.md", (const unsigned char[]){
+#embed "../../../docs/language/structure.md" suffix(,)
 0}},
 {"docs/language/undo.md", (const unsigned char[]){
 #embed "../../../docs/language/undo.md" suffix(,)
@@ -382,6 +394,12 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/multi_dc_failover.yaml", (const unsigned char[]){
 #embed "../../../runbooks/multi_dc_failover.yaml" suffix(,)
+0}},
+{"runbooks/reboot_host.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/reboot_host.test.yaml" suffix(,)
+0}},
+{"runbooks/reboot_host.yaml", (const unsigned char[]){
+#embed "../../../runbooks/reboot_host.yaml" suffix(,)
 0}},
 {"runbooks/redis_failover.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/redis_failover.test.yaml" suffix(,)
