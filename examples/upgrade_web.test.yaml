@@ -42,12 +42,12 @@ cases:
         people: { ada: { if_asked: skip } }
         expect: { outcome: succeeded, path: [..., "each[0]/upgrade", "cleanup/each[0]/drain", "each[1]/drain", ...] }
       - row: abort
-        expect: { outcome: failed, path: [..., "each[0]/upgrade", "cleanup/each[0]/drain", tell], reason: ada chose to abort }
+        expect: { outcome: failed, path: [..., "each[0]/upgrade", "cleanup/each[0]/drain"], reason: ada chose to abort }
 
   - case: an unanswered question aborts
     commands: [{ step: upgrade, hangs: always }]
     people: { ada: { at_gates: { upgrade: never } } }
-    expect: { outcome: failed, path: [..., "cleanup/each[0]/drain", tell], reason: not answered in time, ends_after: 35m }
+    expect: { outcome: failed, path: [..., "cleanup/each[0]/drain"], reason: not answered in time, ends_after: 35m }
 
   - case: a drain that did not happen has no cleanup
     table:
@@ -68,7 +68,7 @@ cases:
       - row: the command hangs
         commands: [{ step: cleanup/drain, hangs: always }]
         expect: { reason: "the cleanup of 'each[0]/drain' timed out" }
-    expect: { outcome: escalated, path: [..., "cleanup/each[0]/drain", tell] }
+    expect: { outcome: escalated, path: [..., "cleanup/each[0]/drain"] }
 
 cannot_be_walked:
   - { step: each, on: skipped, because: the run does not start without web servers }

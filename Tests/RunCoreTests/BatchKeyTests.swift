@@ -65,7 +65,10 @@ import Testing
 
     @Test(arguments: [
         (command("batch: { keep_going: true }"), "2 of 3 targets failed: zk1: exit status 1; zk3: exit status 2"),
-        (loop("keep_going: true"), "2 of 3 elements failed (zk1, zk3); the last at each[2]/go: zk3: exit status 2"),
+        (
+            loop("keep_going: true"),
+            "2 of 3 elements failed (zk1, zk3); the last at zk3 (3 of 3), step 'go': exit status 2"
+        ),
     ])
     func `keep_going tries all, and then fails`(text: String, reason: String) throws {
         var run = try Self.started(text)

@@ -58,7 +58,7 @@ import Testing
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
-        #expect(result.path.last == "no_other_broker_has_failed")
+        #expect(result.path.suffix(2) == ["no_other_broker_has_failed", "escalate"])
     }
 
     @Test func `brokers that recover on their own are left alone`() throws {
@@ -85,7 +85,7 @@ import Testing
                 "kafka1: start kafka", "kafka2: start kafka", "kafka2: start kafka (attempt 2)",
             ]
         )
-        #expect(try result.entry(.notice, "Stopped at recover_brokers").text.contains("No space left on device"))
+        #expect(try result.entry(.act, "No space left on device").at <= result.entry(.notice, "Stopped at").at)
     }
 
     @Test func `a cluster in which every broker failed is recovered too`() throws {

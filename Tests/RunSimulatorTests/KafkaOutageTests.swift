@@ -65,7 +65,7 @@ import Testing
     @Test func `shortened retention deletes records for nothing when the full broker is dead`() throws {
         let result = try Self.simulate("broker_disk_full", in: "full_broker_is_dead")
         _ = try result.entry(.harm, "records were deleted needlessly")
-        #expect(result.outcome == .escalated && result.text.contains("are still full"))
+        #expect(result.outcome == .escalated && result.path.contains("no_room"))
     }
 
     @Test func `shortened retention frees the disk of a running broker`() throws {
@@ -113,7 +113,7 @@ import Testing
     @Test(arguments: ["two_combined_nodes_down", "all_combined_nodes_down"])
     func `the cascade runbook starts nothing when it knows that the nodes are controllers`(scenario: String) throws {
         let result = try Self.simulate("cascade_failure", in: scenario)
-        #expect(result.outcome == .escalated && result.text.contains("have no quorum") && result.commands.isEmpty)
+        #expect(result.outcome == .escalated && result.path.contains("quorum_first") && result.commands.isEmpty)
     }
 
     // MARK: Sessions

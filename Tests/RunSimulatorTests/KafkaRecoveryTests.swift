@@ -57,8 +57,8 @@ import Testing
         let slow = try KafkaOutageTests.simulate("cascade_failure", isShipped: true, in: "two_brokers_down_min_isr_1") {
             $0.durations.catchUp = DurationDistribution(Milliseconds.minutes(600)...Milliseconds.minutes(600))
         }
-        let text = try slow.entry(.notice, "Stopped at validate_cluster").text
-        #expect(text.contains("kafka1 (r.under_replicated is 60)") && !text.contains("results.all"), "\(text)")
+        let text = try slow.entry(.step, "not within 30m").text
+        #expect(text.contains("under replicated is 60, expected 0") && !text.contains("results.all"), "\(text)")
         let refused = try KafkaRunbookTests.simulateRun(
             "rolling_restart_kafka",
             "roll_brokers",

@@ -52,7 +52,7 @@ import Testing
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: restart kafka", "kafka3: restart kafka"])
         #expect(
-            try result.entry(.notice, "No further broker will be restarted").text.contains("Address already in use")
+            try result.entry(.act, "Address already in use").at <= result.entry(.notice, "Stopped at").at
         )
     }
 
@@ -127,7 +127,7 @@ import Testing
             "have no leader"
         ),
         ("answer: grant", "answer: deny", "denied by"),
-        ("missed-by-all,", "missed-by-all, exit_status: 3,", "no clear result"),
+        ("missed-by-all,", "missed-by-all, exit_status: 3,", "'That broker was found' failed"),
         ("from: 12m", "from: 2m", "is fully replicated again"),
         ("people:", "timeline: [{ at: 10s, kill: [kafka2, kafka3] }]\npeople:", "Use runbook cascade_failure"),
         ("people:", "timeline: [{ at: 10s, cut: kafka2 }]\npeople:", "no clear result"),

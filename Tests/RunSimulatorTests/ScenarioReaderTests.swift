@@ -107,16 +107,18 @@ import Testing
         var hanging = Scenario.CommandOverride(verb: "any", nodes: ["kafka2"], kind: .hangs, times: nil)
         hanging.chance = 30
         hanging.attempt = 2
+        var failing = Scenario.CommandOverride(
+            verb: "start",
+            step: step,
+            nodes: ["kafka1"],
+            kind: .fails(status: 7, says: "no space"),
+            times: 2
+        )
+        failing.hasStatus = true
         #expect(step?.value == "start_broker")
         #expect(
             scenario.commandOverrides == [
-                Scenario.CommandOverride(
-                    verb: "start",
-                    step: step,
-                    nodes: ["kafka1"],
-                    kind: .fails(status: 7, says: "no space"),
-                    times: 2
-                ),
+                failing,
                 hanging,
                 Scenario.CommandOverride(verb: "any", nodes: ["zk1"], kind: .doubtful, times: 1),
             ]

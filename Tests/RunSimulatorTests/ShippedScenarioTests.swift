@@ -78,7 +78,7 @@ import Testing
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
-        #expect(result.path.last == "allow_rebuild")
+        #expect(result.path.suffix(2) == ["allow_rebuild", "escalate"])
         #expect(try #require(result.duration).isAbout(seconds: 15 * 60))
         #expect(try result.entry(.notice, "1 of 2 approvals when the time was up").text.contains("critical to oncall"))
     }

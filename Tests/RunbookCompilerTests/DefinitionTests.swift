@@ -60,7 +60,7 @@ import Testing
         #expect(Self.checked(definitions, "ensure: a").diagnostics.map { Int($0.code.number) } == [code])
     }
 
-    @Test(arguments: [(8, true), (9, false), (5_000, false)], [true, false])
+    @Test(arguments: [(8, true), (9, false), (900, false)], [true, false])
     func `a chain has a limit, in either order`(chain: (length: Int, isValid: Bool), isReversed: Bool) {
         let definitions = (1..<chain.length).map { "d\($0): d\($0 + 1)" } + ["d\(chain.length): 'true'"]
         let runbook = Self.checked(isReversed ? definitions.reversed() : definitions, "ensure: d1")

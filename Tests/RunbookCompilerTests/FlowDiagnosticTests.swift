@@ -176,7 +176,7 @@ import Testing
         expectProblem(
             209,
             "selection 'all' has no criteria",
-            help: "give it a 'role', a 'datacenter' or 'nodes'",
+            help: "give it a 'role', a 'datacenter', 'labels' or 'nodes'",
             in: "runbook: mend\ntargets:\n  ❶all❶: \(body)\nsteps: [{ id: done, finish: { outcome: succeeded } }]\n"
         )
     }

@@ -314,7 +314,7 @@ import Testing
         expectProblem(
             442,
             "if 'ready' times out, the run ends without a notification",
-            help: "add 'if_failed', or 'on_failure' to the runbook",
+            help: "add 'report_to: [CHANNEL]' or 'on_failure' to the runbook, or 'if_failed' to the step",
             severity: .warning,
             in: runbook("  - id: ❶ready❶\n    \(wait)\(act)")
         )

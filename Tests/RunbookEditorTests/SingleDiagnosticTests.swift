@@ -36,9 +36,9 @@ import Testing
             document.replace(text: damaged.joined(separator: "\n"))
             let count = document.diagnostics.count
             counts[count, default: 0] += 1
-            // Three selections become parameters. Each causes two diagnostics, and its name is unknown where it is
+            // Without their heading, six named expressions become selections, and have the wrong type where they are
             // used.
-            #expect(count <= 9, "\(damaged[index]): \(document.diagnostics.map(\.message))")
+            #expect(count <= 12, "\(damaged[index]): \(document.diagnostics.map(\.message))")
         }
         #expect(counts[2] ?? 0 <= 9, "\(counts)")
         // A section whose heading is gone becomes part of the one above it.

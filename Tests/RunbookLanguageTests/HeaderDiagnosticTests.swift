@@ -70,7 +70,7 @@ import Testing
         expectProblem(
             111,
             "\(what) has no steps",
-            help: "add a step, such as '- id: look' with a verb such as 'probe:'",
+            help: "add a step that begins with a verb, such as '- probe:'",
             in: key == "steps" ? "runbook: mend\n\(list)\n" : runbook(withHead: list)
         )
     }

@@ -74,8 +74,8 @@ import Testing
                 finish: { outcome: succeeded }
             """
         )
-        #expect(try self.parse(source).steps.map(\.name.value) == ["look", "", "done"])
-        #expect(shapeProblems(in: source).map(\.code.number) == [112, 103])
+        #expect(try self.parse(source).steps.map(\.name.value) == ["look", "succeeded", "done"])
+        #expect(shapeProblems(in: source).map(\.code.number) == [112])
     }
 
     // An author sees all errors at once, in source order.

@@ -17,13 +17,13 @@ import Testing
         expectProblem(
             101,
             "'steps' needs a list of steps, but this is a mapping",
-            help: "begin each step with '- id: NAME'",
+            help: "begin each step with '- ' and a verb, such as '- probe:'",
             in: "runbook: mend\nsteps:\n  ❶look: { probe: { targets: x } }❶\n"
         )
         expectProblem(
             101,
             "a step needs a mapping of keys to values, but this is text",
-            help: "begin each step with '- id: NAME'",
+            help: "begin each step with '- ' and a verb, such as '- probe:'",
             in: "runbook: mend\nsteps:\n  - ❶look❶\n"
         )
     }
@@ -37,13 +37,7 @@ import Testing
         #expect(diagnostics.last?.code == Diagnostic.Code(136))
     }
 
-    @Test func `a step needs an id`() {
-        expectProblem(
-            103,
-            "a step needs 'id'",
-            help: "give the step a name: 'id: look'",
-            in: "runbook: mend\nsteps:\n  - ❶finish: { outcome: succeeded }❶\n"
-        )
+    @Test func `an id must be a valid name`() {
         expectProblem(
             108,
             "'Look' is not a valid step name",
@@ -127,7 +121,7 @@ import Testing
         expectProblem(
             111,
             "branch 'a' has no steps",
-            help: "add a step, such as '- id: look' with a verb such as 'probe:'",
+            help: "add a step that begins with a verb, such as '- probe:'",
             in: runbook(withStep: "parallel: { branches: { a: ❶[]❶ } }")
         )
     }
@@ -386,7 +380,7 @@ import Testing
         expectProblem(
             111,
             "the loop has no steps",
-            help: "add a step, such as '- id: look' with a verb such as 'probe:'",
+            help: "add a step that begins with a verb, such as '- probe:'",
             in: runbook(withStep: "for_each: { as: node, in: ensemble }\nsteps: ❶[]❶")
         )
     }

@@ -45,8 +45,8 @@ import Testing
     @Test(arguments: [
         Mutant(
             runbook: "rolling_restart_zookeeper",
-            original: "if_unknown: *not_whole",
-            planted: "if_unknown: continue"
+            original: "results.all(r, r.serving && r.cluster_id == cluster.id)\n",
+            planted: "results.exists(r, r.serving && r.cluster_id == cluster.id)\n"
         ),
         Mutant(
             runbook: "rolling_restart_zookeeper",

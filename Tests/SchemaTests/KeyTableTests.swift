@@ -62,7 +62,9 @@ private struct WrongValues {
     static let value: JSON = [["wrong"]]
 
     /// Keys that are read only beside another one, which no rule of their table says.
-    private static let companions = ["public_key": "agent", "unless": "notifies"]
+    private static let companions = [
+        "public_key": "agent", "unless": "notifies", "else": "ensure", "if_unknown": "ensure",
+    ]
 
     private(set) var files: [(key: String, file: JSON)] = []
     private var seen: Set<String> = []

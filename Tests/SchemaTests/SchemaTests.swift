@@ -33,7 +33,7 @@ import Testing
         "title: a runbook without a name or steps",
         "{ runbook: a, steps: [] }",
         "{ runbook: A B, steps: [{ id: a, pause: 1s }] }",
-        "{ runbook: a, steps: [{ pause: 1s }] }",
+        "{ runbook: a, steps: [{ title: a }] }",
         "{ runbook: a, steps: [{ id: a }] }",
         "{ runbook: a, steps: [{ id: a, pause: 1s, title: [x] }] }",
         "{ runbook: a, steps: [{ id: a, puase: 1s }] }",

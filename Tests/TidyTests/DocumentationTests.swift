@@ -27,12 +27,12 @@ import Testing
 
     @Test(arguments: [
         "probe", "wait", "run", "request", "approve", "confirm", "notify", "choose", "parallel", "for_each", "call",
-        "set", "pause", "finish",
+        "set", "pause", "finish", "file",
     ])
     func `each verb has a page with an example of it`(verb: String) throws {
         let page = try Checkout.text(of: "docs/language/\(verb).md")
         let isShown = try ShownRunbook.blocks(of: page, in: verb).contains {
-            $0.text.contains(try Regex("\n +\(verb):"))
+            $0.text.contains(try Regex("\n +(- )?\(verb):"))
         }
         #expect(isShown)
     }
@@ -59,7 +59,8 @@ extension DocumentationTests.ShownRunbook {
             {
                 return SourceFile(path: called, text: block.text)
             }
-            return (try? Checkout.text(of: called)).map { SourceFile(path: called, text: $0) }
+            let file = called.hasPrefix("builtin:") ? "runbooks/\(name.dropFirst("builtin:".count)).yaml" : called
+            return (try? Checkout.text(of: file)).map { SourceFile(path: called, text: $0) }
         }
     }
 

@@ -27,7 +27,8 @@ import Testing
                 let file = try Repository.file("\(parent)/\(name)")
                 let root = YAMLDocument.parse(SourceFile(path: file.path, text: file.text), features: .runbook).root
                 let scripts: [String] = root.map(Self.scripts) ?? []
-                for script in scripts {
+                // A script that is one expression comes from a setting.
+                for script in scripts where !script.hasPrefix("${{") {
                     let copy = "\(name)-\(files.count + 1)"
                     try Data(script.utf8).write(to: directory.appending(path: copy))
                     files.append(copy)
