@@ -51,9 +51,9 @@ import Testing
         ),
         Mutant(
             name: "giving up is not told",
-            runbook: zookeeper,
-            old: "report_to: [oncall]\n",
-            new: "",
+            runbook: failover,
+            old: "  - id: hand_over\n",
+            new: "  - id: hand_over\n    when: 1 > 2\n",
             breaks: "a run that fails or escalates sends a notification"
         ),
         Mutant(

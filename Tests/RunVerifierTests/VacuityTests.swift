@@ -57,13 +57,13 @@ import Testing
     // A shipped runbook whose targets come from a program's output is really verified. The test makes it continue after
     // a denial, and expects a counterexample with that denial.
     @Test func `a bug that depends on a command's output is found`() throws {
-        let old = "    if_failed: hand_over\n  # The approval can take"
+        let old = "      - id: still_so\n"
         let original = try Prover.shipped("under_replicated_partitions")
         try #require(original.contains(old), "the runbook has changed: plant the mistake anew")
         let prover = Prover(faults: 1, nodes: ["ensemble": 1, "controllers": 1])
         let order = "'may_i_restart' before 'restart_broker'"
         #expect(try !prover.report(on: original).violated.contains(order))
-        let report = try prover.report(on: original.replacing(old, with: "    if_refused: still_so\n\(old)"))
+        let report = try prover.report(on: original.replacing(old, with: "        if_refused: still_so\n\(old)"))
         #expect(report.violated.contains(order))
         #expect(report.areTracesReal)
     }
