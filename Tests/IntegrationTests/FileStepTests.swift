@@ -54,7 +54,9 @@ struct FileStepTests {
                 host
             )
             #expect(state == owner + "604\n700\nx\n")
-            #expect(try await Self.run(steps, host, "--dry-run").output.contains("would not change"))
+            #expect(dry.output.contains("(restarts, step"), "\(dry)")
+            let again = try await Self.run(steps, host, "--dry-run").output
+            #expect(again.contains("would not change") && !again.contains("(restarts, step"), "\(again)")
         }
     }
 
@@ -87,6 +89,7 @@ struct FileStepTests {
             let steps = "  - file: { targets: web, path: ETC/\(path), content: new }"
             let (dry, run) = (try await Self.run(steps, host, "--dry-run"), try await Self.run(steps, host))
             #expect(dry.output.contains("no diff for") && dry.output.contains(reason), "\(dry)")
+            #expect(dry.output.contains("it would fail on web1"), "\(dry)")
             #expect(run.status != 0 && run.description.contains(reason), "\(run)")
             #expect(try await Self.shell("ls -AF etc; head -n1 etc/x", host) == "directory/\nlink@\nx\na\n")
         }

@@ -44,6 +44,18 @@ import Testing
         #expect(run.binding.plan.format == 2)
     }
 
+    @Test(arguments: [true, false])
+    func `the step has changed something if any target has`(isChanged: Bool) throws {
+        let steps = """
+              - { id: config, file: { \(Self.file) } }
+              - { when: steps.config.outputs.changed, run: { local: true, command: [reload], effect: changes } }
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        let sent = try run.drain(printing: Self.printed.mapValues { isChanged ? $0 : "changed=false\ncopy=one\n" })
+        #expect(sent.count == (isChanged ? 3 : 2) && run.finish?.outcome == .succeeded)
+    }
+
     @Test func `a retry skips the writes, and undoes them with the copies of the earlier run`() throws {
         var run = try Self.run(Self.file, head: "")
         try run.drain(failing: "stop kafka on b2", printing: Self.printed)

@@ -31,6 +31,18 @@ import Testing
         return run.acts.map(\.step.text)
     }
 
+    @Test func `a guard can fail the run, and the report says that on_failure did not finish`() throws {
+        let head = "on_failure: [{ id: restore, title: Restore it, \(Self.command("restore")) }]"
+        var run = try Transcript(Self.runbook("{ ensure: size(ensemble) > 9, else: fail }", head: head))
+        _ = try run.start()
+        #expect(run.acts.map(\.step) == ["on_failure/restore"])
+        try run.execute(.exited(status: 7))
+        let report = try #require(Self.report(of: run)).message
+        #expect(report.contains("on_failure stopped at 'Restore it'") && report.contains("exit status 7"), "\(report)")
+        try run.notified()
+        #expect(run.finish?.outcome == .failed)
+    }
+
     private static let states: [(facts: [NodeName: [String: Fact]], hasQuorum: Bool?)] = [
         (serving("zk1", "zk2"), true), (serving("zk1", down: ["zk2"]), nil), (serving(down: ["zk1", "zk2"]), false),
     ]
@@ -91,7 +103,9 @@ import Testing
         ("outcome: not_needed", nil),
     ])
     func `an ending is reported once, with its severity`(finish: String, severity: Severity?) throws {
-        var run = try Transcript(Self.runbook("{ for_each: { as: n, in: '[1, 2]' }, steps: [{ finish: { \(finish) } }] }"))
+        var run = try Transcript(
+            Self.runbook("{ for_each: { as: n, in: '[1, 2]' }, steps: [{ finish: { \(finish) } }] }")
+        )
         try run.start()
         #expect(Self.report(of: run)?.severity == severity && (run.finish == nil) == (severity != nil))
         if severity != nil {

@@ -95,6 +95,9 @@ package struct ScenarioReader {
                 }
             }
         }
+        if case .at(let start) = scenario.start, start >= scenario.until {
+            scenario.until = start + scenario.until
+        }
         scenario.until = fields.limitedDuration("until") ?? scenario.until
         if !self.mistakes.diagnostics.hasErrors {
             self.checkCluster(scenario, root)

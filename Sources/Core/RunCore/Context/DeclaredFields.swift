@@ -18,7 +18,7 @@ enum DeclaredFields {
         in binding: RunBinding
     ) -> [CELRecord.Field] {
         if state.outputs != nil {
-            return [.init(self.outputs, self.outputs(of: state.step, completion))]
+            return [.init(self.outputs, self.outputs(of: state, completion))]
         }
         if state.action.callOutputs != nil {
             let values = completion?.outcome == .succeeded ? completion?.outputs?.value : nil
@@ -46,8 +46,15 @@ enum DeclaredFields {
         return .init(self.inputs, values ?? .unknown(CELUnknown(problem)))
     }
 
-    private static func outputs(of step: StepName, _ completion: StepCompletion?) -> CELValue {
-        let results = completion?.results ?? []
+    private static func outputs(of state: PlanState, _ completion: StepCompletion?) -> CELValue {
+        let step = state.step
+        var results = completion?.results ?? []
+        if state.action.file != nil {
+            // The step has changed something if any target has, so the result that decides it stands for all.
+            let changes = results.map { $0.value(behind: [self.outputs, "changed"]) }
+            let deciding = changes.firstIndex(of: .bool(true)) ?? changes.firstIndex { $0 != .bool(false) } ?? 0
+            results = Array(results.dropFirst(deciding).prefix(1))
+        }
         guard results.count < 2 else {
             let advice = "read them from its results, as in steps.\(step).results.map(r, r.outputs)"
             return .unknown(CELUnknown("'\(step)' has outputs of \(results.count) targets; \(advice)"))

@@ -16,10 +16,13 @@ package struct AssumedResults: Sendable {
         self.plan = plan
     }
 
-    /// Returns a successful report whose output and status are unknown to expressions.
-    package mutating func assumeSuccess(of act: Action) -> CommandReport {
+    /// Returns a successful report whose output and status are unknown to expressions, unless the output is given.
+    package mutating func assumeSuccess(of act: Action, printing output: String? = nil) -> CommandReport {
         if !self.steps.contains(act.step.stepName) {
             self.steps.append(act.step.stepName)
+        }
+        if let output {
+            return CommandReport(.exited(status: act.successStatus), standardOutput: output)
         }
         self.dependents.formUnion(act.step.names)
         var report = CommandReport(.exited(status: act.successStatus))

@@ -204,11 +204,13 @@ package struct PlanPreview: Sendable {
             }
             self.cleanupTime = max(self.cleanupTime, tidyingOfOthers)
             if let cleanup = state.cleanup {
-                cleanups = cleanups + self.add(cleanup, after: targets, depth: depth + 1) * state.maxVisits
+                let worst = self.add(reversal: cleanup, after: targets, depth: depth + 1)
+                // No deadline ends its wait for a command in doubt.
+                cleanups = cleanups + (self.unsettled.isEmpty ? worst : Self.endless) * state.maxVisits
             }
             if let undo = state.undo {
                 // An undo runs at the end of the run, if at all.
-                let worst = self.add(undo, depth: depth + 1).worst
+                let worst = self.add(reversal: undo, after: targets, depth: depth + 1)
                 self.worstOfUndoing = self.worstOfUndoing + worst
             }
             self.worstOfUndoing = undoingOfOthers + self.worstOfUndoing * state.maxVisits
@@ -244,14 +246,12 @@ package struct PlanPreview: Sendable {
         self.steps[index] = step
     }
 
-    /// Adds the cleanup of a step with these targets, and returns its worst-case duration.
-    private mutating func add(_ cleanup: RegionID, after targets: TargetPreview?, depth: Int) -> Milliseconds {
+    /// Adds the cleanup or the undo of a step with these targets, and returns its worst-case duration.
+    private mutating func add(reversal: RegionID, after targets: TargetPreview?, depth: Int) -> Milliseconds {
         let outside = self.bounds
         defer { self.bounds = outside }
         self.bounds.names["undone"] = targets.map { ListBound.Extent(most: $0.most, nodes: Set($0.candidates)) }
-        let worst = self.add(cleanup, depth: depth).worst
-        // No deadline ends its wait for a command in doubt.
-        return self.unsettled.isEmpty ? worst : Self.endless
+        return self.add(reversal, depth: depth).worst
     }
 
     /// Returns the durations of the step lists inside an action, or `nil` if it has none.

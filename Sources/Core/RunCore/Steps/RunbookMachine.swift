@@ -323,6 +323,9 @@ struct RunbookMachine: Hashable, Sendable {
                 context.reason = finish.reason
             }
         case .failed(_, .inDoubt, _) where self.isCancelled: self.isInDoubt = true
+        // No step of the runbook can report this, so its report does.
+        case .failed(let key, _, let why) where self.regions.reportTo != nil:
+            context.reason += "; on_failure stopped at \(context.name(of: key)): \(why)"
         case .completed, .failed, .cancelled: break
         }
         return self.enterFinally(&context)

@@ -79,7 +79,7 @@ extension KeyTable {
         Key(
             "else",
             .either(.steps, .text, .table(.escalation)),
-            "For a false condition: the steps of an 'if', or the reason with which an 'ensure' escalates."
+            "For a false condition: the steps of an 'if'; for an 'ensure', the reason for escalating, or 'fail'."
         ),
         Key("if_unknown", .route, "The route if the condition of 'if' or 'ensure' is unknown. Defaults to escalate."),
     ]

@@ -42,7 +42,7 @@ extension RunbookParser {
             return path
         }
         let help = "write the full path of the file, such as /etc/app.conf"
-        self.sink.report(.badValue("path", "a path that \(problem)", at: path.span, help: help))
+        self.sink.report(.badValue("path", "used, because it \(problem)", at: path.span, help: help))
         return nil
     }
 

@@ -20,6 +20,8 @@ indirect enum Block: Sendable {
         var then: [Block] = []
         var otherwise: [Block] = []
         var ifUnknown: Route?
+        /// The `else` of an `ensure`, if it is a word such as `fail`.
+        var ifFalse: Route?
     }
 
     /// The value of a key such as `if_failed`.

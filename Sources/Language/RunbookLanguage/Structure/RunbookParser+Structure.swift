@@ -62,6 +62,14 @@ extension RunbookParser {
             _ = reader.require("then", because: "list the steps that run if the condition is true")
             step.then = reader.pair("then").map { self.nested($0, of: "'then'") } ?? []
             step.otherwise = reader.pair("else").map { self.nested($0, of: "'else'") } ?? []
+        } else if let pair = reader.pair("else"), let kind = pair.value.scalar.flatMap({ Self.routeWords[$0.text] }) {
+            if case .proceed = kind {
+                self.sink.report(
+                    .cannotContinue("else", because: "the guard would have no effect", at: pair.value.span)
+                )
+            } else {
+                step.ifFalse = Block.Route(key: pair.key.span, kind: kind)
+            }
         } else if let pair = reader.pair("else") {
             step.otherwise = self.escalation(pair, of: owner, reader)
         }
@@ -109,7 +117,7 @@ extension RunbookParser {
         if pair.value.scalar != nil {
             message = outer.template(pair.value, pair.key.text)
         } else {
-            let help = "write the reason for the escalation; to run steps instead, use 'if' and 'then'"
+            let help = "write the reason for the escalation as text; to run steps instead, use 'if' and 'then'"
             guard
                 var reader = MappingReader(
                     pair.value,

@@ -105,7 +105,8 @@ struct StepLayout {
         if let verb = step.verb, case .choose(var choice) = verb.value, choice.form != nil {
             choice.branches[0].next = written.then.entry ?? following
             choice.otherwise =
-                written.otherwise.entry ?? (choice.form == .ensure ? self.escalate(at: verb.span) : following)
+                written.ifFalse.map { self.destination(of: $0, continuingAt: nil) } ?? written.otherwise.entry
+                ?? (choice.form == .ensure ? self.escalate(at: verb.span) : following)
             choice.ifUnknown =
                 written.ifUnknown.map { self.destination(of: $0, continuingAt: $0.steps.isEmpty ? following : nil) }
                 ?? around.ifUnknown ?? self.escalate(at: verb.span)

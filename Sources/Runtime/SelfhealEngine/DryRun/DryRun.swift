@@ -201,11 +201,17 @@ package struct DryRun {
             walk.acted.insert(act.step)
             self.output("would run on \(place): \(command)")
             let preview = FilePreview(probes: probeRunner, inventory: self.binding.inventory, secrets: walk.secrets)
-            let diff = await preview.lines(for: act)
-            if !diff.isEmpty {
-                self.output(diff.joined(separator: "\n"))
+            var knownOutput: String?
+            if let forecast = await preview.forecast(for: act) {
+                self.output(forecast.lines.joined(separator: "\n"))
                 if walk.changed.contains(act.target) {
                     self.output("this describes the file as it is now, without the earlier commands on \(place)")
+                } else if case .writes(let isChanged) = forecast.result {
+                    knownOutput = "changed=\(isChanged)\n"
+                }
+                if case .fails = forecast.result, !walk.changed.contains(act.target) {
+                    walk.end = "stopped at '\(act.step)': it would fail on \(place)"
+                    return nil
                 }
             }
             if act.effectClass.isMutating {
@@ -221,7 +227,7 @@ package struct DryRun {
             }
             return [
                 .began(act.effect, at: clock.now),
-                .ended(act.effect, walk.assumed.assumeSuccess(of: act), at: clock.now),
+                .ended(act.effect, walk.assumed.assumeSuccess(of: act, printing: knownOutput), at: clock.now),
             ]
         case .notify(let notice):
             self.output("would notify \(notice.channels.joined(separator: ", ")): \(notice.message)")

@@ -14,6 +14,12 @@ struct FilePreview {
     /// The most bytes of a file or a content that are compared.
     private static let sizeLimit = 256 << 10
 
+    enum Forecast {
+        case writes(isChanged: Bool)
+        case fails
+        case unknown
+    }
+
     private enum Current {
         case missing
         case file(mode: String, text: String)
@@ -34,40 +40,46 @@ struct FilePreview {
     let inventory: Inventory
     let secrets: RunSecrets
 
-    func lines(for act: Action) async -> [String] {
+    /// Returns the description and the expected result, or `nil` unless the action writes a file.
+    func forecast(for act: Action) async -> (lines: [String], result: Forecast)? {
         guard let file = act.setting.file, file.operation == .write, let content = act.setting.input?.value else {
-            return []
+            return nil
         }
         let old: (mode: String, text: String)?
         switch act.target == nil ? Self.read(locally: file.path) : await self.read(file.path, for: act) {
-        case .unreadable(let reason): return ["no diff for \(file.path): \(reason)".printable]
+        case .unreadable(let reason):
+            let result: Forecast = reason.hasSuffix("so the step would fail") ? .fails : .unknown
+            return (["no diff for \(file.path): \(reason)".printable], result)
         case .missing: old = nil
         case .file(let mode, let text): old = (String(repeating: "0", count: max(4 - mode.count, 0)) + mode, text)
         }
         let text = old?.text ?? ""
         guard max(text.utf8.count, content.utf8.count) <= Self.sizeLimit else {
-            return ["no diff for \(file.path): the file or its new content is larger than \(Self.sizeLimit >> 10) KiB"]
+            let reason = "the file or its new content is larger than \(Self.sizeLimit >> 10) KiB"
+            return (["no diff for \(file.path): \(reason)"], .unknown)
         }
         guard !text.unicodeScalars.contains(where: { $0 == "\0" || $0 == "\u{FFFD}" }) else {
-            return ["no diff for \(file.path): it is not UTF-8 text"]
+            return (["no diff for \(file.path): it is not UTF-8 text"], .unknown)
         }
         var lines: [String] = []
         if let old, let mode = file.mode, mode != old.mode {
             lines.append("mode \(old.mode) would become \(mode)")
         }
         guard case .string(let masked) = self.secrets.mask(.string(text)) else {
-            return lines
+            return (lines, .unknown)
         }
+        let isChanged = old == nil || !lines.isEmpty || !text.utf8.elementsEqual(content.utf8)
+        let result: Forecast = file.hasSecret ? .unknown : .writes(isChanged: isChanged)
         // An old secret may be on any line that differs.
         let diff = UnifiedDiff(from: masked, to: content, hidesRemoved: file.hasSecret).lines
         guard old == nil || !diff.isEmpty else {
-            return lines + ["the content of \(file.path) would not change"]
+            return (lines + ["the content of \(file.path) would not change"], result)
         }
         lines += ["--- \(old == nil ? "/dev/null" : file.path)", "+++ \(file.path)"] + diff
         if file.hasSecret, old != nil {
             lines.append("the content has a secret, so its lines are not compared, and all removed lines are hidden")
         }
-        return lines
+        return (lines, result)
     }
 
     private func read(_ path: String, for act: Action) async -> Current {
