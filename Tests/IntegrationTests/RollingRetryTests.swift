@@ -113,7 +113,8 @@ struct RollingRetryTests {
         let first = String(failed.output.prefix { $0 != " " })
         try #require(failed.status == 1 && host.ledger == ["restart web1", "restart web2"], "\(failed)")
         #expect(
-            failed.complaint.contains("web2 may be down") && failed.complaint.contains("not cleaned up: each[1]/drain"),
+            failed.complaint.contains("web2 may be down")
+                && failed.complaint.contains("not cleaned up: 'Drain the server' for web2"),
             "\(failed)"
         )
         #expect(try await Self.drained(on: host) == ["web2"])

@@ -72,7 +72,7 @@ package enum StarterProject {
             table:
               - { row: it fails, commands: [{ step: greet, fails: always }] }
               - { row: it hangs, commands: [{ step: greet, hangs: always }] }
-            expect: { outcome: failed, notices: [{ to: oncall, says: "Failed at greet" }] }
+            expect: { outcome: failed, notices: [{ to: oncall, says: "Failed at 'Say hello'" }] }
 
         """
 }

@@ -35,13 +35,18 @@ extension ManualRunOrder {
         if let timeout = order.timeout, Milliseconds(text: timeout) == nil {
             throw ControlFailure(.invalid, "the timeout must be a duration such as 30s or 5m")
         }
+        // So may the keys of its batch.
+        for (name, count) in [("batch size", order.batch), ("number of failures", order.maxFailures)] {
+            if let count, Int(count.last == "%" ? count.dropLast() : count[...]) == nil {
+                throw ControlFailure(.invalid, "the \(name) must be a number or a percentage, such as 2 or 25%")
+            }
+        }
+        if let pause = order.pause, Milliseconds(text: pause) == nil {
+            throw ControlFailure(.invalid, "the pause must be a duration such as 30s or 5m")
+        }
         let nodes = try order.selectedNodes(in: configuration.inventory)
         var source = order.runbookText(for: nodes, batch: order.batch)
         var plan = try Self.compile(source)
-        // So may the keys of its batch.
-        for case .run(let action) in plan.states.map(\.state.action) where action.batch.isComputed {
-            throw ControlFailure(.invalid, "write counts as 2 or 25%, and the pause as a duration such as 30s")
-        }
         let isMutating = plan.states.contains { $0.state.action.acting?.effect.isMutating ?? false }
         if isMutating {
             try Self.require(nodes, within: configuration.watch.touch.unattended, in: configuration.inventory)
