@@ -134,7 +134,7 @@ struct RollingRetryTests {
 
         daemon = try await serve()
         try await waitUntil("the restart's result") {
-            try await project.run("show", second).output.contains("✓ each[1]/restart")
+            try await project.run("show", second).output.contains("✓ Restart the server · web2")
         }
         #expect(try await project.run("runs").output.contains("paused"))
         #expect(try await Self.drained(on: host) == ["web2"] && host.ledger.count == 3)
