@@ -14,7 +14,8 @@ extension IntegrationTests {
             #expect(demo.complaint.contains("healthy: one leader, 3 of 3 serving"))
             #expect(demo.output.contains("succeeded"))
             // The daemon detected the failure by itself, and an approver let the run start.
-            #expect(demo.complaint.contains("is down") && demo.complaint.contains("started: 'size(ensemble"))
+            #expect(demo.complaint.contains("is down") && demo.complaint.contains("started: the trigger has been true"))
+            #expect(demo.complaint.firstMatch(of: /size\(|\.(filter|all|exists|map)\(/) == nil, "\(demo)")
             #expect(demo.complaint.contains("may_it_start succeeded"))
             // Approvers and readers of the log are told what is wrong.
             #expect(demo.complaint.contains("Not serving: zk1, zk2, zk3."))

@@ -39,8 +39,12 @@ extension IntegrationTests {
                 try lab.service("zookeeper", "start", on: ["zk1"])
                 let ledger = lab.ledger.count
                 var (engine, run) = try await self.approvedRecovery(in: lab, configuration)
-                for step in ["stop_survivors", "back_up_data", "write_membership", "start_trusted", "start_majority"] {
-                    try await engine.says(step, times: step == "stop_survivors" ? 2 : 1)
+                let steps = [
+                    "Stop the survivors", "Back up each survivor", "Write the new membership",
+                    "Start the member with the newest data", "Start as many members",
+                ]
+                for step in steps {
+                    try await engine.says("▶ \(step)")
                     engine.signal(SIGKILL)
                     _ = try await engine.end()
                     engine = try Running(["resume", run, "--config", configuration])

@@ -64,7 +64,7 @@ import Testing
             "roll_brokers",
             changing: [("start:", "timeline: [{ at: 20s, kill: [zk1, zk2] }]\nstart:")]
         )
-        let reason = try refused.entry(.notice, "The rolling restart stopped").text
-        #expect(reason.contains("not serving: zk1, zk2, zk3") && reason.contains("quorum(ensemble) is 2"), "\(reason)")
+        let reason = try refused.entry(.act, "its requirement is not met").text
+        #expect(reason.contains("0 of 3 members serving, quorum is 2 (zk1, zk2, zk3: not serving)"), "\(reason)")
     }
 }

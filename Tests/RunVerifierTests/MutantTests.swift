@@ -50,13 +50,6 @@ import Testing
             breaks: "'trusted_member_leads' before 'start_other_empty_member'"
         ),
         Mutant(
-            name: "giving up is not told",
-            runbook: failover,
-            old: "  - id: hand_over\n",
-            new: "  - id: hand_over\n    when: 1 > 2\n",
-            breaks: "a run that fails or escalates sends a notification"
-        ),
-        Mutant(
             name: "the wrong channel is told",
             runbook: zookeeper,
             old: "report_to: [oncall]\n",

@@ -120,9 +120,10 @@ extension History {
 
     mutating func begin(_ binding: RunBinding, answering alert: Alert?, subject: String?) {
         let run = SimulatedRun(binding, alert: alert, subject: subject, routes: self.site.routes, at: self.now)
+        // The trigger of `report` needs a database that is down, which an unreachable one is not.
         run.concerns =
             run.runbook == "report"
-            ? Site.databases.filter { self.truth.failedSince($0) != nil }.map(\.text)
+            ? Site.databases.filter { self.truth.failedSince($0) != nil && self.truth.failure(of: $0) != .unreachable }.map(\.text)
             : binding.parameters.values.map(\.text)
         self.runs.append(run)
         self.note("\(run.id) of \(run.runbook) begins for \(run.concerns)")
