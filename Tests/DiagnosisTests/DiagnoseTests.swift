@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import Synchronization
 import TestSupport
 import Testing
 
@@ -104,11 +105,13 @@ import Testing
     @Test func `a run is approved and ends while its diagnosis waits for a peer`() async throws {
         let port = try ClosedPort()
         // It answers the daemon's first probe, and leaves that of the diagnosis waiting.
+        let isWaiting = Mutex(false)
         let peer = try ScriptedServer { connection, number in
             _ = connection.request()
             if number == 0 {
                 connection.answer("200 OK")
             } else {
+                isWaiting.withLock { $0 = true }
                 connection.waitUntilClosed()
             }
         }
@@ -121,6 +124,7 @@ import Testing
         let token = try await site.token(for: "lin")
         let (run, detail) = try await Self.waitingRun(in: site, as: token)
         #expect(detail["diagnosis"]?["nodes"]?.arrayValue?.isEmpty == true, "the diagnosis should be running")
+        try await waitUntil("the diagnosis to reach the peer") { isWaiting.withLock { $0 } }
         let digest = try #require(detail["gates"]?[0]?["digest"]?.stringValue)
         let vote = try await site.call("/runs/\(run)/approve", ["digest": .string(digest)], as: token)
         #expect(vote.status == 200, "\(vote)")

@@ -76,7 +76,7 @@ extension IntegrationTests {
             try await self.lab.waitUntilServing(Self.members)
             try self.lab.service("zookeeper", "stop", on: Self.members.filter { $0 != leader })
             let healed = try await Selfheal.run(["run", "runbooks/zookeeper_quorum_loss.yaml"] + options)
-            #expect(healed.status == 0 && "\(healed)".contains("validate_cluster_state"), "\(healed)")
+            #expect(healed.status == 0 && "\(healed)".contains("Check for one leader"), "\(healed)")
         }
     }
 }

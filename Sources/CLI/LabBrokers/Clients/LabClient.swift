@@ -207,7 +207,13 @@ package final class LabClient {
         request.add(Int32(1))
         request.add(text: self.name)
         request.add(raw: body.bytes)
-        let known = self.connections.removeValue(forKey: broker)
+        var known = self.connections.removeValue(forKey: broker)
+        // A broker closes a connection that has been idle.
+        var byte: UInt8 = 0
+        if let idle = known, recv(idle, &byte, 1, Int32(MSG_PEEK | MSG_DONTWAIT)) == 0 {
+            close(idle)
+            known = nil
+        }
         let descriptor = known ?? socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         KafkaListener.setTimeout(of: descriptor, seconds: self.timeoutSeconds)
         guard known != nil || broker.withAddress({ connect(descriptor, $0, $1) }) == 0,
