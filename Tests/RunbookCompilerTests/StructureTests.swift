@@ -18,7 +18,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("{ title: t, id: a, steps: [{ pause: 1s }] }", 138), ("{ title: t, when: 'true', steps: [{ pause: 1s }] }", 138),
+        ("{ title: t, id: a, steps: [{ pause: 1s }] }", 138),
+        ("{ title: t, when: 'true', steps: [{ pause: 1s }] }", 138),
         ("{ steps: [{ pause: 1s }] }", 103), ("{ if: 'true' }", 103), ("{ if: 'true', then: [] }", 111),
         ("{ if: 'true', then: { pause: 1s } }", 101), ("{ ensure: 'true', else: [{ pause: 1s }] }", 101),
         ("{ ensure: '1' }", 307), ("{ ensure: 'true', pause: 1s }", 113), ("{ ensure: 'true', then: [] }", 102),
@@ -72,7 +73,9 @@ import Testing
 
     @Test func `a name survives the insertion of other steps, and avoids written ids`() throws {
         let before = try Self.names("{ pause: 1s }, { pause: 2s }, { id: pause, pause: 3s }")
-        let after = try Self.names("{ pause: 9s }, { pause: 2s }, { pause: 1s }, { pause: 1s }, { id: pause, pause: 3s }")
+        let after = try Self.names(
+            "{ pause: 9s }, { pause: 2s }, { pause: 1s }, { pause: 1s }, { id: pause, pause: 3s }"
+        )
         #expect(Set(before).count == 3 && Set(after).count == 5)
         #expect([after[2], after[1], after[4]] == before)
     }

@@ -278,7 +278,7 @@ extension Targets? {
         }
         let text = targets.nodes.text
         let name = text.hasPrefix("[") && text.hasSuffix("]") ? String(text.dropFirst().dropLast()) : text
-        let isName = name.utf8.dropFirst(name.hasPrefix("parameters.") ? "parameters.".utf8.count : 0).allSatisfy { byte in
+        let isName = name.trimmingPrefix("parameters.").utf8.allSatisfy { byte in
             (0x61...0x7A).contains(byte) || (0x41...0x5A).contains(byte) || (0x30...0x39).contains(byte) || byte == 0x5F
         }
         return targets.expected != nil || !isName

@@ -123,7 +123,8 @@ extension History {
         // The trigger of `report` needs a database that is down, which an unreachable one is not.
         run.concerns =
             run.runbook == "report"
-            ? Site.databases.filter { self.truth.failedSince($0) != nil && self.truth.failure(of: $0) != .unreachable }.map(\.text)
+            ? Site.databases.filter { self.truth.failedSince($0) != nil && self.truth.failure(of: $0) != .unreachable }
+                .map(\.text)
             : binding.parameters.values.map(\.text)
         self.runs.append(run)
         self.note("\(run.id) of \(run.runbook) begins for \(run.concerns)")
