@@ -78,6 +78,8 @@ package struct RunbookCompiler {
         keepsNames: Bool
     ) -> (plan: Plan?, diagnostics: [Diagnostic], names: NameScopes?) {
         var compiler = RunbookCompiler(syntax: syntax, path: path, loader: loader)
+        let steps = compiler.environment.steps
+        defer { steps.releaseScopes() }
         compiler.earlier = earlier
         compiler.configuredRoles = roles
         if keepsNames {

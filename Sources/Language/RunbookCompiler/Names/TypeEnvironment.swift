@@ -107,6 +107,11 @@ final class StepTypes {
     }
     private var scopeCount = 0
 
+    /// Empties the cache, whose scopes refer back to this object and would keep it alive.
+    func releaseScopes() {
+        self.derived = [:]
+    }
+
     func nextScope() -> Int {
         self.scopeCount += 1
         return self.scopeCount
