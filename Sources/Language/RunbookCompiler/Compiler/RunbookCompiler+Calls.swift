@@ -79,6 +79,8 @@ extension RunbookCompiler {
             return nil
         }
         var inner = RunbookCompiler(syntax: syntax, path: path, loader: self.loader)
+        let steps = inner.environment.steps
+        defer { steps.releaseScopes() }
         inner.callers = self.callers + [path]
         inner.callersReportTo = self.callersReportTo.union(self.syntax.reportTo.map(\.value))
         inner.regions = self.regions
