@@ -3,6 +3,7 @@
 # make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
 # make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
 # make test-failover   runs every fault story of the failover with etcd and with Consul (docs/kafka/failover.md)
+# make test-failover KAFKA_HOME=DIR   fails over and back with real MirrorMaker and clients; select with CASES= (docs/kafka/mirrormaker.md)
 # make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/on-call/diagnose.md)
 # make test            runs every test, including those with real servers
 # make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/get-started/lab.md)
@@ -50,10 +51,14 @@ else
 	.build/debug/selfheal lab demo --story $(CASE) $(if $(filter cascade,$(CASE)),$(if $(KAFKA_HOME),--kafka '$(KAFKA_HOME)'))
 endif
 
-test-failover: packages-test
+test-failover: $(if $(KAFKA_HOME),packages-mirrormaker,packages-test)
 	scripts/build --product selfheal
+ifeq ($(KAFKA_HOME),)
 	scripts/failover-lab all
 	scripts/failover-lab --consul all
+else
+	KAFKA_HOME='$(KAFKA_HOME)' scripts/test-failover $(CASES)
+endif
 
 test-diagnosis: packages-test
 	scripts/build --product selfheal
@@ -166,5 +171,5 @@ clean:
 
 # The targets are listed explicitly because make does not apply pattern rules to phony targets.
 .PHONY: packages-build packages-demo packages-test packages-install packages-package packages-test-package packages-image
-packages-build packages-demo packages-test packages-install packages-package packages-test-package packages-image: packages-%:
+packages-build packages-demo packages-mirrormaker packages-test packages-install packages-package packages-test-package packages-image: packages-%:
 	scripts/packages $*

@@ -1,0 +1,63 @@
+"""Runs Selfheal's daemon, and acts as its operators and approvers."""
+
+import json
+import re
+import time
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ha_lab.sandbox import Failure, run, wait_until
+
+from .servers import spawn
+
+
+class Question(NamedTuple):
+    run: str
+    step: str
+    text: str
+
+
+class Daemon:
+    def __init__(self, binary: Path) -> None:
+        self._binary = binary
+        self._answered: set[tuple[str, str]] = set()
+        spawn(Path("daemon.log"), binary, "serve")
+
+    def notices(self) -> list[str]:
+        return Path("notices").read_text().splitlines()
+
+    def status(self) -> dict[str, Any]:
+        text = run(self._binary, "failover", "status", "--format", "json", statuses=(0, 1))
+        with open("status.log", "a") as log:
+            print(time.strftime("%T"), text, file=log)
+        return dict(json.loads(text or "{}"))
+
+    def start(self, runbook: str, *words: str) -> None:
+        spawn(Path(f"{runbook}.log"), self._binary, "run", f"builtin:{runbook}", *words)
+
+    def outcome(self, run_id: str) -> str | None:
+        """Returns the outcome of a run that has ended."""
+        runs = json.loads(run(self._binary, "runs", "--format", "json"))
+        return next((each.get("outcome") for each in runs if each["run"] == run_id), None)
+
+    def _open_question(self) -> Question | None:
+        for notice in self.notices():
+            found = re.search(r"selfheal approve ([\w-]+) ([\w./]+\w)", notice)
+            if found and (found[1], found[2]) not in self._answered:
+                return Question(found[1], found[2], notice)
+        return None
+
+    def question(self, step: str) -> Question:
+        """Waits for the next question, which must be that of this step."""
+        question = wait_until(f"{step} asks for approval", self._open_question)
+        if question.step != step:
+            raise Failure(f"expected the question of {step}, but got: {question.text}")
+        self._answered.add((question.run, question.step))
+        return question
+
+    def vote(self, verb: str, question: Question, *people: str) -> float:
+        """Approves or refuses, and returns the time at which the last vote began."""
+        for person in people:
+            began = time.time()
+            run(self._binary, verb, question.run, question.step, "--as", person, "--yes")
+        return began
