@@ -107,11 +107,12 @@ class RoundTrip:
         self.site.start_mirror()
         settings: dict[str, object] = {"tolerated_loss": self.case.tolerated_loss, "pattern_groups": BY_PATTERN}
         if self.case.rolls_back_first:
-            # The fence then comes too late for the approved loss, which leads to a second question.
             settings["fence_within"] = "1s"
         self.site.write_configuration(settings)
         wait_slowly("both groups have checkpoints", self.has_checkpoints)
         self.daemon = Daemon(self.binary)
+        # The daemon needs a few measurements of the primary to know its rate of writes.
+        self.await_writes(self.east, 200, time.time())
         wait_slowly("Selfheal reports that the pair is ready", self.is_ready)
         self.say("east is mirrored to west, and the applications use east")
 
@@ -121,8 +122,8 @@ class RoundTrip:
 
     def is_ready(self) -> bool:
         status = self.daemon.status()
-        # With the default policy, the group that subscribes by name cannot become ready.
-        problems = [text for text in status.get("problems", []) if self.case.is_identity or BY_NAME not in text]
+        # With the default policy, the cases leave it to the failover to create the producers' topics.
+        problems = [text for text in status.get("problems", []) if self.case.is_identity or "creates them" not in text]
         return status.get("missing_records") is not None and not status["obstacles"] and not problems
 
     def await_writes(self, datacenter: Datacenter, count: int, since: float) -> float:
@@ -135,14 +136,13 @@ class RoundTrip:
 
     def stop_west_broker(self) -> None:
         self.west.brokers.pop(2).terminate()
-        wait_slowly("the stopped broker is a problem", lambda: not self.is_ready())
+        self.daemon.await_notice("at risk.*only 1 of 2 brokers")
         self.say("west2 is stopped")
 
     def fail_task(self) -> None:
         self.applications.execute("oversize", "east", self.east.servers, "orders")
         self.await_writes(self.east, 2 * self.case.tolerated_loss, time.time())
-        problems = " ".join(self.daemon.status()["problems"])
-        self.check(re.search("(?i)task.*failed|failed.*task", problems), f"no failed task is reported: {problems}")
+        self.daemon.await_notice("at risk.*Failed tasks")
         self.say("the mirror's task has failed")
 
     def isolate_east(self) -> None:
@@ -157,6 +157,9 @@ class RoundTrip:
         question = self.daemon.question(self.case.gate)
         self.check(not coordinator_key("lock") and not is_fenced(self.east), "the run acted before the approval")
         self.check(self.site.mirror_runs(self.west), "the mirror was stopped before the approval")
+        if self.case.rolls_back_first:
+            # The loss outgrows the approved one, which leads to a second question.
+            self.await_writes(self.east, 100, time.time())
         self.say(f"{question.step} is approved")
         return question, self.daemon.vote("approve", question, APPROVERS[question.step])
 
@@ -164,7 +167,7 @@ class RoundTrip:
         return wait_slowly(f"run {question.run} ends", lambda: self.daemon.outcome(question.run))
 
     def roll_back(self) -> None:
-        """Refuses the second question while east is still unreachable, and starts another failover."""
+        """Denies the second question while east is still unreachable, and starts another failover."""
         self.approve_loss()
         question = self.daemon.question("ask_cto_again")
         self.check(is_fenced(self.east), "east is not fenced at the second question")
@@ -180,8 +183,7 @@ class RoundTrip:
 
     def fail_over(self) -> None:
         question, approved = self.approve_loss()
-        if not self.case.is_identity:
-            self.check(BY_NAME in question.text, "the approver was not told about the group that subscribes by name")
+        self.check_names_groups(question)
         if self.case.rolls_back_first:
             question = self.daemon.question("ask_cto_again")
             self.daemon.vote("approve", question, "cleo")
@@ -195,6 +197,12 @@ class RoundTrip:
         self.applications.start_stale_producer(self.west)
         self.await_success(question, self.west)
         self.check(not self.site.mirror_runs(self.west), "the mirror into west still runs")
+
+    def check_names_groups(self, question: Question) -> None:
+        """Checks that the approver hears of the group that will miss its backlog, and of no other."""
+        named = [group for group in GROUPS if group in question.text]
+        expected = [] if self.case.is_identity else [BY_NAME]
+        self.check(named == expected, f"{question.step} names the groups {named}, and not {expected}")
 
     def await_success(self, question: Question, active: Datacenter) -> None:
         outcome = self.await_outcome(question)
@@ -269,6 +277,7 @@ class RoundTrip:
         self.daemon.start("multi_dc_failback", "--param", "share_pause=1s")
         self.daemon.vote("approve", self.daemon.question("may_we_begin"), "ada", "vera")
         question = self.daemon.question("may_producers_stop")
+        self.check_names_groups(question)
         approved = self.daemon.vote("approve", question, "ada", "vera")
         self.say("the failback is approved")
         self.figures["failback: s to first write"] = round(self.await_writes(self.east, 1, approved) - approved, 1)

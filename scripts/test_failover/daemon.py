@@ -26,6 +26,9 @@ class Daemon:
     def notices(self) -> list[str]:
         return Path("notices").read_text().splitlines()
 
+    def await_notice(self, pattern: str) -> None:
+        wait_until(f"a notice matches '{pattern}'", lambda: any(re.search(pattern, text) for text in self.notices()))
+
     def status(self) -> dict[str, Any]:
         text = run(self._binary, "failover", "status", "--format", "json", statuses=(0, 1))
         with open("status.log", "a") as log:
@@ -56,8 +59,8 @@ class Daemon:
         return question
 
     def vote(self, verb: str, question: Question, *people: str) -> float:
-        """Approves or refuses, and returns the time at which the last vote began."""
+        """Approves or denies, and returns the time at which the last vote began."""
         for person in people:
             began = time.time()
-            run(self._binary, verb, question.run, question.step, "--as", person, "--yes")
+            run(self._binary, verb, question.run, question.step, "--as", person)
         return began

@@ -258,6 +258,7 @@ class Site:
         login = f"user: {getpass.getuser()}, identity_file: {lab}/user_key, known_hosts: {lab}/known_hosts"
         text = replace(text, "^ssh: .*", f"ssh: {{ {login} }}")
         text = replace(text, "kind: console", "kind: file, path: notices")
+        text = replace(text, "^watch: {", "watch: { report_after: 5s,")
         text += "security: { speak_for_others: true }\nmonitoring: { interval: 3s, timeout: 2s }\n"
         Path("selfheal.yaml").write_text(text)
         Path("notices").touch()
