@@ -140,6 +140,7 @@ let package = Package(
         module("Language/LanguageServer", ["RunVocabulary", "RunbookEditor", "RunbookLanguage", "RunbookSource"]),
 
         // Core: the plan and the state machines that make every decision. Pure.
+        module("Core/Failover", ["RunVocabulary"]),
         module("Core/Outbox", ["RunVocabulary"]),
         module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
         module("Core/Escalations", ["RunCore", "RunPlan", "RunVocabulary"]),
@@ -260,7 +261,8 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "CurlTransfer", "Escalations", "HTTPRequests",
+                "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "CurlTransfer", "Escalations", "Failover",
+                "HTTPRequests",
                 "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "Outbox",
                 "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
                 "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookSource", "SQLiteStorage",
@@ -281,7 +283,8 @@ let package = Package(
             "Runtime/SelfhealDaemon",
             [
                 "Backups", "CLinux", "Console", "ControlAPI", "ControlService", "ControlSocket", "CurlTransfer",
-                "Doctor", "ExternalSources", "HTTPService", "Leadership", "Logging", "Monitoring", "NodeDiscovery",
+                "Doctor", "ExternalSources", "Failover", "HTTPService", "Leadership", "LiveProbes", "Logging",
+                "Monitoring", "NodeDiscovery",
                 "Notifications", "Outbox", "Peers", "PostgresClient", "PostgresStorage", "ProjectFiles", "RootCauses",
                 "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing", "RunVocabulary",
                 "RunbookLanguage", "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
@@ -328,12 +331,13 @@ let package = Package(
         ),
         wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
-        module("Adapters/Probes/ProbeKafka", ["Crypto", "CryptoExtras", "Probes", "RunVocabulary"]),
+        module("Adapters/Probes/ProbeKafka", ["Crypto", "CryptoExtras", "Failover", "Probes", "RunVocabulary"]),
         module(
             "Adapters/Probes/LiveProbes",
             [
-                "CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "KubernetesAPI",
-                "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor",
+                "CELExpressions", "CommandReceipts", "CurlTransfer", "Failover", "HTTPRequests", "HostCommands",
+                "KubernetesAPI", "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore",
+                "RunExecutor",
                 "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO",
             ]
         ),
@@ -366,7 +370,8 @@ let package = Package(
             [
                 "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
                 "ControlService", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations",
-                "ExternalSources", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport", "KeyTables",
+                "ExternalSources", "Failover", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport",
+                "KeyTables",
                 "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging",
                 "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes",
                 "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports",
@@ -495,7 +500,7 @@ let package = Package(
                 "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
-        tests("FailoverTests", ["SSHClient", "TestSupport", "selfheal"]),
+        tests("FailoverTests", ["Failover", "LabBrokers", "RunVocabulary", "SSHClient", "TestSupport", "selfheal"]),
         tests(
             "GeneratedFilesTests",
             [
@@ -532,7 +537,7 @@ let package = Package(
         ),
         tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "TestSupport"]),
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
-        tests("ProbeKafkaTests", ["LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),
+        tests("ProbeKafkaTests", ["Failover", "LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),
         tests("ProbeZooKeeperTests", ["ProbeZooKeeper", "Probes", "RunVocabulary", "TestSupport"]),
         tests("ProbesTests", ["Probes", "RunVocabulary", "SystemIO", "TestSupport"]),
         tests(

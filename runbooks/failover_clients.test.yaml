@@ -32,14 +32,14 @@ cases:
       - { row: the producers, parameters: { clients: producers }, expect: { commands: [{ app2: script }, { app2: restart kafka_client }] } }
     expect: { outcome: succeeded }
 
-  - case: a node that fails stops the stage
+  - case: a node that fails does not keep the others from being switched
     table:
       - { row: writing fails, commands: [{ step: write_file, fails: always }] }
       - { row: writing hangs, commands: [{ step: write_file, hangs: always }] }
       - { row: the restart fails, commands: [{ step: restart_client, fails: always }] }
       - { row: the restart hangs, commands: [{ step: restart_client, hangs: always }] }
       - { row: the client does not work, answers: [{ ssh: client-runs, from: 1s, exit_status: 3 }] }
-    expect: { outcome: failed, avoids: ["each_client[1]/write_file"] }
+    expect: { outcome: failed, path: [..., "each_client[1]/write_file", ...] }
 
   - case: the site's program switches the clients
     settings: { switch_method: program }
@@ -52,6 +52,7 @@ cases:
   - case: wrong input is refused
     table:
       - { row: a share above 100, parameters: { share: 101 } }
+      - { row: all clients at once, parameters: { clients: all } }
       - { row: no brokers, parameters: { bootstrap_servers: "" } }
       - { row: no producer, parameters: { clients: producers }, cluster: { nodes: { app2: { roles: kafka_consumer } } } }
       - { row: no control node, settings: { switch_method: program }, cluster: { nodes: { control1: { roles: other } } } }

@@ -17,7 +17,7 @@ parameters:
     values: [ready, switch]
     default: ready
     description: What to do; ready changes nothing, and succeeds if the clients can be switched
-  clients: { type: enum, values: [consumers, producers], default: consumers, description: The clients to switch }
+  clients: { type: enum, values: [consumers, producers, all], default: consumers, description: The clients to switch; all only with ready }
   datacenter: { type: string, description: The new datacenter }
   bootstrap_servers: { type: string, default: "", description: "For the method file, the new brokers, as HOST:PORT,HOST:PORT" }
   share: { type: int, default: 100, description: The percentage of the clients that must use the new datacenter afterwards }
@@ -49,7 +49,8 @@ deadline: 2h
 steps:
   - id: prepare
     set:
-      nodes: "(parameters.clients == 'consumers' ? consumers : producers).sortBy(n, n.name)"
+      nodes: "{'consumers': consumers, 'producers': producers, 'all': (consumers + producers).distinct()}[parameters.clients].sortBy(n, n.name)"
+      clients: "parameters.clients == 'all' ? 'clients' : parameters.clients"
   - id: select
     set:
       # Shares are rounded up, so that the first stage has at least one node.
@@ -58,10 +59,11 @@ steps:
       mistake: >-
         parameters.previous_share < 0 || parameters.share <= parameters.previous_share || parameters.share > 100
         ? 'the parameter share must be above previous_share, and both must be between 0 and 100'
+        : parameters.clients == 'all' && parameters.action == 'switch' ? 'switch the consumers first, and then the producers'
         : settings.switch_method == 'program' && size(control) != 1 ? 'exactly one node needs the role failover_control'
         : settings.switch_method != 'file' ? ''
-        : parameters.clients == 'consumers' && size(consumers) == 0 ? 'no node has the role kafka_consumer'
-        : parameters.clients == 'producers' && size(producers) == 0 ? 'no node has the role kafka_producer'
+        : parameters.clients != 'producers' && size(consumers) == 0 ? 'no node has the role kafka_consumer'
+        : parameters.clients != 'consumers' && size(producers) == 0 ? 'no node has the role kafka_producer'
         : parameters.bootstrap_servers.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$')) ? ''
         : 'write bootstrap_servers as HOST:PORT,HOST:PORT'
   - id: route
@@ -104,7 +106,8 @@ steps:
       - otherwise: not_ready
 
   - id: each_client
-    for_each: { as: node, in: stage }
+    # selfheal: allow RB0412 because a client that is not switched has no cluster either
+    for_each: { as: node, in: stage, keep_going: true }
     steps:
       - id: write_file
         run:
@@ -147,11 +150,11 @@ steps:
   - id: done
     finish: { outcome: succeeded, message: "${{ parameters.share }}% of the ${{ parameters.clients }} were pointed at ${{ parameters.datacenter }}" }
   - id: ready
-    finish: { outcome: succeeded, message: "the ${{ parameters.clients }} can be switched" }
+    finish: { outcome: succeeded, message: "the ${{ clients }} can be switched" }
   - id: by_key
     finish: { outcome: not_needed, message: the clients follow the coordinator's keys }
   - id: not_ready
-    finish: { outcome: failed, message: "the ${{ parameters.clients }} cannot be switched: ${{ problems.join('; ') }}" }
+    finish: { outcome: failed, message: "the ${{ clients }} cannot be switched: ${{ problems.join('; ') }}" }
   - id: not_done
     finish: { outcome: failed, message: "some ${{ parameters.clients }} may not use ${{ parameters.datacenter }}: ${{ run.reason }}" }
   - id: invalid

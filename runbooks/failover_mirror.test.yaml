@@ -51,6 +51,16 @@ cases:
         parameters: { action: start }
         answers: [{ http: /connectors/checkpoint/status, body: *idle }]
         expect: { outcome: failed }
+      - row: every connector is resumed although the first one gets no task
+        cluster: { nodes: { mirror1: { roles: mirror, labels: { connect_url: "http://connect:8083", connectors: "source,heartbeat" } } } }
+        parameters: { action: start }
+        answers: [{ http: /connectors/source/status, from: 1s, body: *idle }, { http: /connectors/heartbeat/status, body: *idle }]
+        expect: { outcome: failed, commands: [..., { engine: "PUT http://connect:8083/connectors/heartbeat/resume" }] }
+      - row: an operator resumes it at once
+        answers:
+          - { http: /connectors/source/status, from: 20s, body: '{"connector": {"state": "STOPPED"}, "tasks": []}' }
+          - { http: /connectors/source/status, from: 22s, body: *idle }
+        expect: { outcome: failed, reason: may still be running }
       - row: stop
         answers: [{ http: /connectors/source/status, from: 20s, body: '{"connector": {"state": "STOPPED"}, "tasks": []}' }]
         expect: { outcome: succeeded, ends_after: 9s }
@@ -68,4 +78,6 @@ cases:
     expect: { outcome: failed, reason: needs the label connectors }
 
 cannot_be_walked:
-  - { step: is_valid, on: if_unknown, because: it reads only parameters and the configuration }
+  - { step: log_in, on: refused, because: &known it is skipped if there are no such hosts }
+  - { step: stop_service, on: refused, because: *known }
+  - { step: start_service, on: refused, because: *known }

@@ -1,13 +1,11 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Stops or starts the MirrorMaker that copies into a datacenter.
-#
-# A mirror node with the label 'connect_url' is controlled through Kafka Connect's REST API, and any other through its
-# service 'mirror_maker'. Connectors are stopped, not paused, because a paused connector keeps its tasks.
-#
-# This is a building block: it notifies no channel, and leaves that to the runbook that calls it.
 runbook: failover_mirror
 title: Stop or start the mirror into a datacenter
+description: |
+  A mirror node with the label connect_url is controlled through Kafka Connect's REST API, and any other through its service mirror_maker.
+  Connectors are stopped, not paused, because a paused connector keeps its tasks.
+
+  This is a building block: it notifies no channel, and leaves that to the runbook that calls it.
 severity: critical
 owner: kafka-platform
 
@@ -24,38 +22,33 @@ targets:
 
 deadline: 30m
 
-steps:
-  - id: prepare
-    set:
-      hosts: mirrors.filter(n, !('connect_url' in n.labels))
-      # Connector names often contain '->'.
-      connectors: >-
-        mirrors.filter(n, 'connect_url' in n.labels).map(n, n.labels.?connectors.orValue('').split(',').map(name,
-        regex.extract(n.labels.connect_url, '^(.*?)/*$').orValue('') + '/connectors/' + name.trim().replace('>', '%3E')))
-        .flatten().distinct()
-      mistake: >-
-        size(mirrors) == 0 ? 'no node of ' + parameters.datacenter + ' has the role mirror'
-        : mirrors.filter(n, 'connect_url' in n.labels
-        && !n.labels.?connectors.orValue('').split(',').all(name, name.trim().matches(r'^\w[\w.>-]*$')))
-        .map(n, n.name + ' needs the label connectors, with names of letters, digits and _.-> that are separated by commas').join('; ')
+define:
+  workers: mirrors.filter(n, 'connect_url' in n.labels)
+  hosts: mirrors.filter(n, !('connect_url' in n.labels))
+  misnamed: workers.filter(n, !n.labels.?connectors.orValue('').split(',').all(name, name.trim().matches(r'^\w[\w.>-]*$')))
+  # Connector names often contain '->'.
+  connectors: >-
+    workers.map(n, n.labels.?connectors.orValue('').split(',').map(name,
+    regex.extract(n.labels.connect_url, '^(.*?)/*$').orValue('') + '/connectors/' + name.trim().replace('>', '%3E'))).flatten().distinct()
   # MirrorMaker's checkpoint connector has no task while there is no consumer group.
-  - id: find_checkpoints
-    set: { checkpoints: "connectors.filter(c, c.matches('(?i)checkpoint[^/]*$'))" }
-  - id: is_valid
-    choose:
-      - when: mistake == ''
-        next: each_connector
-      - otherwise: invalid
-      - if_unknown: invalid
+  checkpoints: connectors.filter(c, c.matches('(?i)checkpoint[^/]*$'))
 
+steps:
+  - title: Is the inventory incomplete?
+    if: size(mirrors) == 0 || size(misnamed) > 0
+    then:
+      - finish:
+          outcome: failed
+          message: >-
+            ${{ size(mirrors) == 0 ? 'no node of ' + parameters.datacenter + ' has the role mirror'
+            : misnamed[0].name + ' needs the label connectors, with names of letters, digits and _.-> that are separated by commas' }}
+
+  # Every connector gets its request before any is waited for, because one whose source is gone can take minutes.
   - id: each_connector
-    for_each: { as: connector, in: connectors }
+    for_each: { as: connector, in: connectors, keep_going: true }
     steps:
       - id: connector_exists
-        wait:
-          http: { url: "${{ connector }}/status" }
-          until: result.status == 200 && has(result.json.connector)
-          every: 2s
+        wait: { http: { url: "${{ connector }}/status" }, until: result.status == 200 && has(result.json.connector), every: 2s }
         timeout: 20s
       - id: change_connector
         when: parameters.action != 'ready'
@@ -67,13 +60,20 @@ steps:
           repeat: safe                     # it sets a target state
         timeout: 30s
         retry: { attempts: 6, backoff: exponential, initial: 500ms }   # Connect answers 409 while it rebalances
-      # Connect accepts the request before its tasks have changed.
+    if_failed: not_done
+  # Connect accepts a request before its tasks have changed.
+  - id: each_follows
+    when: parameters.action != 'ready'
+    for_each: { as: connector, in: connectors, serial: 100% }
+    steps:
       - id: connector_follows
+        title: Wait until the connector has stopped, and stays stopped
         when: parameters.action == 'stop'
         wait:
           http: { url: "${{ connector }}/status" }
           until: result.status == 200 && result.json.connector.state == 'STOPPED' && size(result.json.tasks) == 0
           every: 1s
+          consecutive: 3
         timeout: 2m
       # A resumed connector is RUNNING before it has tasks, and a new task is RUNNING until its first error.
       - id: tasks_run
@@ -96,7 +96,7 @@ steps:
     if_failed: not_done
   - id: stop_service
     when: parameters.action == 'stop' && size(hosts) > 0
-    run: { targets: hosts, service: mirror_maker, do: stop }
+    run: { targets: hosts, service: mirror_maker, do: stop, batch: { size: 100% } }
     timeout: 2m
     if_failed: not_done
     if_in_doubt: not_done
@@ -122,5 +122,3 @@ steps:
         the mirror into ${{ parameters.datacenter }}
         ${{ {'ready': 'cannot be controlled', 'stop': 'may still be running', 'start': 'may not be running'}[parameters.action] }}:
         ${{ run.reason }}
-  - id: invalid
-    finish: { outcome: failed, message: "${{ mistake }}" }

@@ -1,321 +1,163 @@
 # yaml-language-server: $schema=../schemas/test.schema.json
 tests: multi_dc_failback.yaml
 
+# The run starts at 1m, copies back just after 2m, and fences the secondary just after 3m.
 given:
   cluster:
-    brokers:
-      kafka1: { datacenter: us-east-1 }
-      kafka2: { datacenter: us-east-1 }
-      kafka3: { datacenter: us-west-2 }
-      kafka4: { datacenter: us-west-2 }
+    brokers: { east1: { datacenter: east }, west1: { datacenter: west } }
     nodes:
-      mirror1: { roles: mirror, service: mirror_maker, datacenter: us-west-2, state: down }
-      mirror2: { roles: mirror, service: mirror_back, datacenter: us-east-1, state: down }
-      witness1: { roles: witness, datacenter: us-west-2 }
-      witness2: { roles: witness, datacenter: us-central-1 }
-      control1: { roles: failover_control, datacenter: us-central-1 }
-  answers:
-    # The simulator treats all brokers as one cluster. These answers describe two healthy clusters.
-    - { kafka: { under_replicated: 0, offline: 0 } }
-    - { ssh: can-reach }
-    - { ssh: [is-fenced, us-east-1] }
-    - { ssh: has-no-clients }
-    - { ssh: only-here }
-    - { ssh: [lock, held] }
-    - { ssh: [caught-up, us-east-1] }
-    - { ssh: [caught-up, us-west-2] }
-    - { ssh: [is-fenced, us-west-2] }
-    - { ssh: mirroring-stopped }
-    - { ssh: is-promoted }
-    - { ssh: [offsets, applied] }
-    - { ssh: [takes-writes, us-east-1] }
-    - { ssh: [takes-writes, us-west-2] }
-    - { ssh: canary }
-  people:
-    ada: { roles: [sre, on_call], after: 3m }
-    edsger: { roles: eng_vp, after: 4m }
-    grace: { roles: cto, after: 1h }
-  durations: { start_broker: 20s, stop_broker: 10s, catch_up: 20s, command: 500ms, probe: 10ms, notice: 200ms }
+      east_mirror: { roles: mirror, service: mirror_maker, datacenter: east }
+      west_mirror: { roles: mirror, service: mirror_maker, datacenter: west }
+      witness1: { roles: witness }
+      witness2: { roles: witness }
+      router: { roles: fence }
+      control: { roles: failover_control }
+  settings: { switch_method: program }
+  durations: { command: 2s, probe: 1s, notice: 1s }
   start: { at: 1m }
-  until: 48h
+  parameters: { primary: east, secondary: west, copy_time: 20m }
+  people:
+    ada: { roles: on_call, after: 1m }
+    cleo: { roles: cto, after: 1m }
+    vera: { roles: eng_vp, after: 1m }
+  answers:
+    - { ssh: "true" }
+    - { ssh: can-fence }
+    - { ssh: can-switch }
+    - { ssh: can-reach }
+    - { ssh: [is-fenced, east] }
+    - { ssh: [is-fenced, east], from: 2m, exit_status: 1 }
+    - { ssh: [is-fenced, west] }
+    - { failover: west, caught_up: true }
+    - { failover: east, caught_up: true }
+    - { takeover: east, resumed: true }
 
 cases:
-  # ── Readiness ──
-  - case: an old primary that accepts writes is not overwritten
-    answers: [{ ssh: [is-fenced, us-east-1], from: 1s, exit_status: 1 }]
-    expect:
-      outcome: escalated
-      path: [witnesses_look, look_at_both, is_it_fenced, has_it_clients, is_it_ready, both_may_write, stop_unfenced]
-      commands: []
-      notices: [{ severity: critical, says: Nothing was copied }]
-
-  - case: the failback does not start until the primary is ready
-    table:
-      - row: a witness does not reach it
-        answers: [{ ssh: can-reach, on: witness2, from: 1s, exit_status: 1 }]
-      - row: one of its brokers is down
-        timeline: [{ at: 1s, kill: kafka2 }]
-      - row: a client is connected to it
-        answers: [{ ssh: has-no-clients, from: 1s, exit_status: 1 }]
-      - row: the state of its fence is unknown
-        answers: [{ ssh: [is-fenced, us-east-1], from: 1s, silent: true }]
-      - row: one of its brokers is unreachable
-        timeline: [{ at: 1s, cut: kafka2 }]
-    expect:
-      outcome: escalated
-      path: [..., is_it_ready, not_ready, stop_not_ready]
-      commands: []
-      notices: [{ severity: warning, says: No failback }]
-
-  - case: one witness is not enough
-    cluster: { nodes: { witness2: { roles: mirror } } }
-    expect: { outcome: failed, path: [witnesses_look, tell_failure], commands: [] }
-
-  - case: there are two control hosts
-    cluster: { nodes: { control2: { roles: failover_control } } }
-    expect: { outcome: failed, path: [witnesses_look, look_at_both, is_it_fenced, tell_failure], commands: [] }
-
-  - case: an inventory without brokers
-    cluster: { brokers: 0 }
-    expect: { outcome: failed, path: [witnesses_look, look_at_both, tell_failure], commands: [] }
-
-  # ── Unmirrored records ──
-  - case: the check for unmirrored records gives no result
-    table:
-      - row: the program gives no clear result
-        answers: [{ ssh: only-here, from: 1s, exit_status: 2 }]
-      - row: the probe times out
-        answers: [{ ssh: only-here, from: 1s, silent: true }]
-    expect: { outcome: escalated, path: [..., what_is_only_there, anything_to_give_up, not_ready, stop_not_ready], commands: [] }
-
-  - case: overwriting unmirrored records needs the CTO's approval
-    answers:
-      - { ssh: only-here, from: 1s, exit_status: 1, stdout: about 18000 records of 3 topics }
-      - { ssh: only-here, from: 1h6m }
-    table:
-      - row: the CTO approves
-        expect: { outcome: succeeded, path: [..., may_they_go, may_we_begin, begin, ..., still_fenced, reconcile, copy_back, ..., done] }
-      - row: the CTO denies
-        people: { grace: { answer: deny } }
-        expect: { outcome: escalated, path: [..., may_they_go, declined, stop_declined], commands: [] }
-      - row: the CTO does not answer
-        people: { grace: { answer: never } }
-        expect: { outcome: escalated, path: [..., may_they_go, declined, stop_declined], commands: [] }
-      - row: exporting them fails
-        commands: [{ on: control1, step: reconcile, fails: always }]
-        expect: { outcome: escalated, path: [..., reconcile, hand_over, give_up] }
-      - row: exporting them hangs
-        commands: [{ on: control1, step: reconcile, hangs: always }]
-        answers: [{ ssh: only-here, from: 1h6m, exit_status: 1 }]
-        expect: { outcome: escalated, path: [..., reconcile, hand_over, give_up] }
-
-  # ── The complete failback ──
-  - case: a repaired datacenter becomes the primary again
+  - case: the commands come in this order
     expect:
       outcome: succeeded
-      path:
-        [witnesses_look, look_at_both, is_it_fenced, has_it_clients, is_it_ready, what_is_only_there, anything_to_give_up,
-         may_we_begin, begin, take_lock, hold_automation, still_fenced, reconcile, copy_back, everything_is_copied,
-         may_producers_stop, look_once_more, copied_once_more, still_ready, stop_producers, writers_are_refused,
-         nothing_is_missing, stop_copying_back, promote_primary, apply_offsets, unfence_primary, switch_consumers,
-         switch_share, primary_bears_it, switch_share, primary_bears_it, switch_producers, canary, mirror_forward,
-         secondary_follows, watch, record, resume_automation, release_lock, announce, done]
+      reason: east is the primary again
       commands:
-        - control1: /opt/failover/lock take rehearsal
-        - control1: /opt/failover/hold-automation
-        - mirror2: start mirror_back
-        - control1: /opt/failover/fence us-west-2
-        - mirror2: stop mirror_back
-        - control1: /opt/failover/promote us-east-1
-        - control1: /opt/failover/offsets apply us-east-1
-        - control1: /opt/failover/unfence us-east-1
-        - control1: /opt/failover/switch consumers us-east-1 10
-        - control1: /opt/failover/switch consumers us-east-1 100
-        - control1: /opt/failover/switch producers us-east-1 100
-        - mirror1: start mirror_maker
-        - control1: /opt/failover/record us-east-1 rehearsal
-        - control1: /opt/failover/resume-automation
-        - control1: /opt/failover/lock release rehearsal
-      ends_within: 1h
+        - { engine: selfheal failover lock west }
+        - { engine: selfheal failover position-mirror west east }
+        - { east_mirror: start mirror_maker }
+        - ...
+        - { east_mirror: stop mirror_maker }
+        - { engine: selfheal failover hand-over west east }
+        - ...
+        - { control: /opt/failover/switch producers east 100 }
+        - { engine: selfheal kafka canary east1 }
+        - { engine: selfheal failover record east }
+        - { engine: selfheal failover position-mirror east west }
+        - { west_mirror: start mirror_maker }
+        - { engine: selfheal failover unlock }
 
-  # ── Approvals ──
-  - case: without two approvals nothing begins
+  - case: producers are not paused before every group has a checkpoint
+    answers: [&unready { failover: west, from: 1s, caught_up: true, groups_without_checkpoint: [billing] }]
     table:
-      - row: denied
-        people: { edsger: { answer: deny } }
-      - row: nobody answers
-        people: { edsger: { answer: never } }
-        expect: { ends_after: 2h }
-    expect: { outcome: escalated, path: [..., may_we_begin, declined, stop_declined], commands: [] }
+      - { row: it arrives, answers: [{ failover: west, from: 10m, caught_up: true }], expect: { outcome: succeeded, ends_after: 10m } }
+      - { row: it never does, expect: { outcome: escalated, avoids: [fence_secondary] } }
 
-  - case: producers are not paused without two approvals
+  - case: consumers that are more than an hour behind move in stages
+    answers: [{ failover: west, from: 1s, consumer_lag_seconds: 3601 }]
     table:
-      - row: denied
-        people: { mary: { roles: on_call, answer: deny, after: { min: 1m, max: 9m } } }
-        seed: 11                           # too late for the first approval, in time for the second
-      - row: nobody answers
-        people: { edsger: { after: { min: 1h, max: 20h } } }
-        seed: 42                           # in time for the first approval, too late for the second
-    expect:
-      outcome: escalated
-      path: [..., everything_is_copied, may_producers_stop, hand_over, give_up]
-      commands: [..., { mirror2: start mirror_back }]
+      - { row: vera approves, expect: { outcome: succeeded, ends_after: 20m } }
+      - row: she approves only the start
+        people: { vera: { answer: deny, after: 90s }, alan: { roles: on_call, after: 1m } }
+        expect: { outcome: escalated, path: [..., ask_eng_vp, ...], avoids: [fence_secondary] }
+      - row: she does not answer
+        people: { vera: { answer: never }, alan: { roles: on_call, after: 1m } }
+        expect: { outcome: escalated, path: [..., ask_eng_vp, ...], avoids: [fence_secondary] }
 
-  # ── Before producers are paused: clients are not affected ──
-  - case: a change after the approval escalates
+  - case: nothing changes unless the checks pass and two people approve
     table:
-      - row: the old primary accepted a write in the meantime
-        answers: [{ ssh: [is-fenced, us-east-1], from: 4m, exit_status: 1 }]
-        expect: { path: [..., still_fenced, both_may_write, stop_unfenced] }
-      - row: copying back does not finish
-        answers: [{ ssh: [caught-up, us-east-1], from: 1s, exit_status: 1 }]
-        expect: { path: [..., everything_is_copied, hand_over, give_up] }
-      - row: a broker failed during the approval
-        timeline: [{ at: 10m, kill: kafka4 }]
-        expect: { path: [..., may_producers_stop, look_once_more, copied_once_more, still_ready, hand_over, give_up] }
-      - row: a broker becomes unreachable
-        timeline: [{ at: 10m, cut: kafka4 }]
-        expect: { path: [..., look_once_more, copied_once_more, still_ready, hand_over, give_up] }
+      - { row: the primary is active, answers: [{ failover: west, from: 1s, obstacles: [west is not active.] }] }
+      - { row: the clusters cannot be compared, answers: [{ failover: west, from: 1s, silent: true }] }
+      - { row: a witness does not reach the primary, answers: [{ ssh: can-reach, on: witness2, from: 1s, exit_status: 1 }] }
+      - { row: the primary is not fenced, answers: [{ ssh: [is-fenced, east], from: 1s, exit_status: 1 }] }
+      - { row: the secondary cannot be fenced, answers: [{ ssh: can-fence, from: 1s, exit_status: 2 }] }
+      - { row: the mirror back is down, timeline: [{ at: 1s, cut: east_mirror }] }
+      - { row: the mirror forward is down, timeline: [{ at: 1s, cut: west_mirror }] }
+      - { row: the clients' program is missing, answers: [{ ssh: can-switch, from: 1s, exit_status: 1 }] }
+      - { row: vera denies, people: { vera: { answer: deny } } }
+      - { row: vera does not answer, people: { vera: { answer: never } } }
+    expect: { outcome: escalated, commands: [] }
+
+  - case: a run that stops before the fence frees the lock
+    table:
+      - { row: the lock cannot be taken, commands: [{ step: take_lock, fails: always }] }
+      - { row: taking it hangs, commands: [{ step: take_lock, hangs: always }] }
+      - { row: the mirror cannot be positioned, commands: [{ step: position_mirror_back, fails: always }] }
+      - { row: positioning it hangs, commands: [{ step: position_mirror_back, hangs: always }] }
+      - { row: it neither starts nor stops, commands: [{ on: east_mirror, fails: always }] }
+      - row: the second approval is denied
+        people: { mary: { roles: on_call, answer: deny, after: { min: 10s, max: 3m } } }
+        seed: 11                           # in time for only one of the two approvals
+      - row: the second approval times out
+        people: { vera: { after: { min: 1m, max: 14h } } }
+        until: 30h
+        seed: 55                           # likewise
+      - { row: it falls behind during the approval, answers: [{ failover: west, from: 3m, caught_up: false }] }
+    expect: { outcome: escalated, avoids: [fence_secondary], commands: [..., { engine: selfheal failover unlock }] }
+
+  - case: a lock that cannot be released is reported
+    answers: [*unready]
+    table:
+      - { row: it fails, commands: [{ step: give_lock_back, fails: always }] }
+      - { row: it hangs, commands: [{ step: give_lock_back, hangs: always }] }
     expect: { outcome: escalated }
 
-  # ── While producers are paused: a rollback is still possible ──
-  - case: the failback is rolled back
+  - case: only the role cto can give up the last records
+    answers: [&stuck { failover: west, from: 1s, caught_up: true, missing_records: 7 }]
+    expect: { outcome: succeeded, path: [..., drain, ..., ask_cto, ...] }
+
+  - case: a run that stops before the primary is opened is rolled back
+    answers: [{ ssh: [is-fenced, west], from: 3m30s, exit_status: 1 }]
     table:
-      - row: the secondary still accepts a write
-        answers: [{ ssh: [is-fenced, us-west-2], from: 13m15s, exit_status: 1 }]
-        expect: { path: [..., stop_producers, writers_are_refused, go_back, went_back, stop_as_before] }
-      - row: the last records do not arrive
-        answers: [{ ssh: [caught-up, us-east-1], from: 13m20s, exit_status: 1 }]
-        expect: { path: [..., nothing_is_missing, go_back, went_back, stop_as_before] }
-      - row: a broker of the primary fails at the last moment
-        timeline: [{ at: 13m30s, kill: kafka2 }]
-        expect: { path: [..., stop_copying_back, promote_primary, go_back, went_back, stop_as_before] }
+      - { row: cleo denies the loss, answers: [*stuck], people: { cleo: { answer: deny } } }
+      - { row: cleo does not answer, answers: [*stuck], people: { cleo: { answer: never } } }
+      - row: a group has no checkpoint
+        answers: [*stuck, { failover: west, from: 4m, missing_records: 7, groups_without_checkpoint: [billing] }]
+        expect: { avoids: [ask_cto] }
+      - { row: the offsets cannot be set, commands: [{ step: apply_offsets, fails: always }] }
+      - { row: setting them hangs, commands: [{ step: apply_offsets, hangs: always }] }
     expect:
       outcome: escalated
-      commands: [..., { control1: /opt/failover/unfence us-west-2 }]
-      notices: [..., { severity: critical, says: us-west-2 accepts writes again }]
+      commands: [..., { east_mirror: stop mirror_maker }, { engine: selfheal failover unlock }]
+      notices: [..., was rolled back, ...]
 
-  - case: the rollback does not work either
-    answers: [{ ssh: [caught-up, us-east-1], from: 13m20s, exit_status: 1 }]
+  - case: a rollback that cannot be completed is reported
     table:
-      - row: it fails
-        commands: [{ on: control1, step: go_back, fails: always }]
-      - row: it hangs
-        commands: [{ on: control1, step: go_back, hangs: always }]
-        answers: [{ ssh: [takes-writes, us-west-2], from: 1s, exit_status: 1 }]
-    expect:
-      outcome: escalated
-      path: [..., go_back, stuck_between, stop_half_way]
-      notices: [..., { severity: critical, says: let only one side accept writes }]
+      - { row: the fence can be neither installed nor removed, commands: [{ on: router, fails: always }] }
+      - { row: the mirror back does not stop, commands: [{ step: stop_service, fails: always }] }
+    expect: { outcome: escalated, notices: [..., The rollback is incomplete, ...] }
 
-  # ── Failing commands ──
-  - case: a command that fails or hangs escalates
+  - case: a failure after the primary is opened keeps the fence and the lock
     table:
-      - row: the lock fails
-        commands: [{ on: control1, step: take_lock, fails: always }]
-        expect: { path: [..., take_lock, hand_over, give_up] }
-      - row: the lock hangs
-        commands: [{ on: control1, step: take_lock, hangs: always }]
-        answers: [{ ssh: [lock, held], from: 1s, exit_status: 1 }]
-        expect: { path: [..., take_lock, hand_over, give_up] }
-      - row: suspending the automation fails
-        commands: [{ on: control1, step: hold_automation, fails: always }]
-        expect: { path: [..., hold_automation, hand_over, give_up] }
-      - row: suspending the automation hangs
-        commands: [{ on: control1, step: hold_automation, hangs: always }]
-        expect: { path: [..., hold_automation, hand_over, give_up] }
-      - row: copying back fails
-        commands: [{ on: mirror2, step: copy_back, fails: always }]
-        expect: { path: [..., copy_back, hand_over, give_up] }
-      - row: copying back hangs
-        commands: [{ on: mirror2, step: copy_back, hangs: always }]
-        expect: { path: [..., copy_back, hand_over, give_up] }
-      - row: the fence of the secondary fails
-        commands: [{ on: control1, step: stop_producers, fails: always }]
-        expect: { path: [..., stop_producers, go_back, went_back, stop_as_before] }
-      - row: the fence of the secondary hangs
-        commands: [{ on: control1, step: stop_producers, hangs: always }]
-        answers: [{ ssh: [is-fenced, us-west-2], from: 1s, exit_status: 1 }]
-        expect: { path: [..., stop_producers, go_back, went_back, stop_as_before] }
-      - row: stopping the mirror fails
-        commands: [{ on: mirror2, step: stop_copying_back, fails: always }]
-        expect: { path: [..., stop_copying_back, go_back, went_back, stop_as_before] }
-      - row: stopping the mirror hangs
-        commands: [{ on: mirror2, step: stop_copying_back, hangs: always }]
-        answers: [{ ssh: mirroring-stopped, from: 1s, exit_status: 1 }]
-        expect: { path: [..., stop_copying_back, go_back, went_back, stop_as_before] }
-      - row: the promotion fails
-        commands: [{ on: control1, step: promote_primary, fails: always }]
-        expect: { path: [..., promote_primary, stuck_between, stop_half_way] }
-      - row: the promotion hangs
-        commands: [{ on: control1, step: promote_primary, hangs: always }]
-        answers: [{ ssh: is-promoted, from: 1s, exit_status: 1 }]
-        expect: { path: [..., promote_primary, stuck_between, stop_half_way] }
-      - row: applying the offsets fails
-        commands: [{ on: control1, step: apply_offsets, fails: always }]
-        expect: { path: [..., apply_offsets, stuck_between, stop_half_way] }
-      - row: applying the offsets hangs
-        commands: [{ on: control1, step: apply_offsets, hangs: always }]
-        answers: [{ ssh: [offsets, applied], from: 1s, exit_status: 1 }]
-        expect: { path: [..., apply_offsets, stuck_between, stop_half_way] }
-      - row: unfencing the primary fails
-        commands: [{ on: control1, step: unfence_primary, fails: always }]
-        expect: { path: [..., unfence_primary, stuck_between, stop_half_way] }
-      - row: unfencing the primary hangs
-        commands: [{ on: control1, step: unfence_primary, hangs: always }]
-        answers: [{ ssh: [takes-writes, us-east-1], from: 1s, exit_status: 1 }]
-        expect: { path: [..., unfence_primary, stuck_between, stop_half_way] }
-      - row: switching consumers fails
-        commands: [{ on: control1, step: switch_share, fails: always }]
-        expect: { path: [..., switch_share, stuck_between, stop_half_way] }
-      - row: switching consumers hangs
-        commands: [{ on: control1, step: switch_share, hangs: always }]
-        expect: { path: [..., switch_share, stuck_between, stop_half_way] }
-      - row: switching producers fails
-        commands: [{ on: control1, step: switch_producers, fails: always }]
-        expect: { path: [..., switch_producers, stuck_between, stop_half_way] }
-      - row: switching producers hangs
-        commands: [{ on: control1, step: switch_producers, hangs: always }]
-        expect: { path: [..., switch_producers, stuck_between, stop_half_way] }
-      - row: mirroring again fails
-        commands: [{ on: mirror1, step: mirror_forward, fails: always }]
-        expect: { path: [..., mirror_forward, stuck_between, stop_half_way] }
-      - row: mirroring again hangs
-        commands: [{ on: mirror1, step: mirror_forward, hangs: always }]
-        expect: { path: [..., mirror_forward, stuck_between, stop_half_way] }
-      - row: recording the result fails
-        commands: [{ on: control1, step: record, fails: always }]
-        expect: { path: [..., record, stuck_between, stop_half_way] }
-      - row: recording the result hangs
-        commands: [{ on: control1, step: record, hangs: always }]
-        expect: { path: [..., record, stuck_between, stop_half_way] }
-      - row: resuming the automation fails
-        commands: [{ on: control1, step: resume_automation, fails: always }]
-        expect: { path: [..., resume_automation, still_held, stop_at_the_end] }
-      - row: resuming the automation hangs
-        commands: [{ on: control1, step: resume_automation, hangs: always }]
-        expect: { path: [..., resume_automation, still_held, stop_at_the_end] }
-      - row: releasing the lock fails
-        commands: [{ on: control1, step: release_lock, fails: always }]
-        expect: { path: [..., release_lock, still_held, stop_at_the_end] }
-      - row: releasing the lock hangs
-        commands: [{ on: control1, step: release_lock, hangs: always }]
-        expect: { path: [..., release_lock, still_held, stop_at_the_end] }
-    expect: { outcome: escalated, notices: [..., { to: oncall, severity: critical }] }
+      - { row: the primary stays fenced, answers: [{ ssh: [is-fenced, east], from: 3m }] }
+      - { row: a key cannot be written, commands: [{ step: write_key, fails: always }] }
+      - { row: writing a key hangs, commands: [{ step: write_key, hangs: always }] }
+      - { row: the clients cannot be moved, commands: [{ step: run_program, fails: always }] }
+      - { row: the canary is refused, commands: [{ step: canary, fails: always }] }
+      - { row: the canary hangs, commands: [{ step: canary, hangs: always }] }
+      - { row: the active cluster cannot be recorded, commands: [{ step: record, fails: always }] }
+      - { row: recording it hangs, commands: [{ step: record, hangs: always }] }
+      - row: the mirror back runs again
+        answers: [{ takeover: east, from: 1s, resumed: true, mirror_running: true }]
+        expect: { avoids: [mirror_forward] }
+      - { row: the mirror cannot be positioned, commands: [{ step: position_mirror_forward, fails: always }] }
+      - { row: positioning it hangs, commands: [{ step: position_mirror_forward, hangs: always }] }
+      - { row: it does not start, commands: [{ on: west_mirror, fails: always }] }
+      - { row: the lock cannot be released, commands: [{ step: release_lock, fails: always }] }
+      - { row: releasing it hangs, commands: [{ step: release_lock, hangs: always }] }
+    expect: { outcome: escalated, avoids: [unfence_secondary, give_lock_back], reason: keeps the lock }
 
-  - case: a failed validation escalates
+  - case: it is no success unless the applications work and the mirror follows
     table:
-      - row: a broker of the primary fails under the first stage of consumers
-        timeline: [{ at: 13m34s500ms, kill: kafka2 }]
-        expect: { path: [..., switch_share, primary_bears_it, stuck_between, stop_half_way] }
-      - row: the test record does not arrive
-        answers: [{ ssh: canary, from: 1s, exit_status: 1 }]
-        expect: { path: [..., canary, stuck_between, stop_half_way] }
-      - row: the secondary does not catch up
-        answers: [{ ssh: [caught-up, us-west-2], from: 1s, exit_status: 1 }]
-        expect: { path: [..., secondary_follows, stuck_between, stop_half_way] }
-    expect: { outcome: escalated }
+      - { row: a group has not resumed, answers: [{ takeover: east, from: 1s, resumed: false }], expect: { reason: "have not resumed: billing" } }
+      - { row: the mirror stays behind, answers: [{ failover: east, from: 1s, caught_up: false }], expect: { reason: has not caught up } }
+    expect: { outcome: escalated, commands: [..., { engine: selfheal failover unlock }] }
 
 cannot_be_walked:
-  - { step: look_once_more, on: refused, because: look_at_both has already probed the same brokers }
-  - { step: switch_consumers, on: skipped, because: its list is a constant }
+  - { step: ask_eng_vp, on: refused, because: a mirror counts as caught up only if the consumers' lag is known }
+  - { step: switch_clients, on: skipped, because: its list is never empty }

@@ -1,579 +1,266 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
-#
-# Fails over from an unreachable primary datacenter to the secondary, whose Kafka cluster mirrors the primary's.
-#
-# Findings and actions:
-# - Isolated for less than 5 minutes: only monitor.
-# - Isolated for 5 minutes: fail over, with the approval of the role on_call.
-# - Records would also be lost: fail over without them, with the approval of the role cto.
-# - Consumers are also 1 hour behind: fail over and move them in stages, with the approval of the role eng_vp.
-#
-# Promoting the secondary permanently loses the records that were not mirrored, while a primary that returns loses none.
-# The runbook therefore waits five minutes before it asks, and verifies that the old primary refuses writes before it
-# promotes. A loss that cannot be measured counts as a loss.
-#
-# If the run fails, is denied or is cancelled before the promotion, 'finally' rolls everything back: it unfences the
-# primary, starts the mirror and resumes automation. After the promotion there is no rollback, and a notification lists
-# the completed steps.
-#
-# Site-specific actions are programs in 'site_folder' on the control host:
-# - can-reach DC: exits 0 if DC's brokers accept connections, or 1 if they do not.
-# - would-lose DC: exits 0 if all of DC is mirrored, or 1 with a list of the records that would be lost.
-# - hold-automation: suspends the schedulers, scalers and balancers of both clusters, and shortens DNS TTLs.
-# - resume-automation: undoes hold-automation.
-# - lock take|held|release RUN: manages the failover lock, in a store whose majority is outside both datacenters.
-# - fence DC, unfence DC: blocks or unblocks clients of DC, without needing DC itself.
-# - is-fenced DC: exits 0 if a test write to DC is refused.
-# - mirroring-stopped: exits 0 if this host is not mirroring (runs on the mirror hosts).
-# - promote|is-promoted DC, offsets apply|applied DC, switch consumers|producers DC SHARE, canary DC, record DC RUN
-#
-# For can-reach and would-lose, any other exit status means unknown. Every program must be safe to repeat. Failing back
-# is a separate runbook, and never automatic.
-#
-# If the configuration has two clusters and a coordinator, Selfheal runs the steps of cluster_failover in place of these,
-# and needs none of the programs. An edited copy of this file always runs as it is.
 runbook: multi_dc_failover
-title: Fail over from an isolated primary datacenter to the secondary
+title: Fail over from an isolated primary cluster to the secondary
+description: |
+  Moves the clients of an isolated Kafka cluster to the cluster that mirrors it. While the primary serves, it only checks readiness.
+
+  Nothing changes before the approval. From the lock until its release, the engine checks the lock before each change.
+  A run that stops before the secondary is opened is rolled back. After that, returning needs a failback.
 severity: critical
 owner: kafka-platform
 
 parameters:
-  primary: { type: string, default: us-east-1, description: The unreachable datacenter }
-  secondary: { type: string, default: us-west-2, description: The datacenter that takes over }
-  site_folder:
-    type: string
-    default: /opt/failover
-    description: The directory of the site's failover programs on the control host, the witnesses and the mirrors
-  detection_threshold:
-    type: duration
-    default: 5m
-    description: How long the primary must stay isolated before approval for a failover is requested
+  primary: { type: string, default: us-east-1, description: The unreachable cluster or its datacenter }
+  secondary: { type: string, default: us-west-2, description: The cluster that takes over or its datacenter }
+  site_folder: { type: string, default: /opt/failover, description: The directory of the site's programs if it has any }
+  detection_threshold: { type: duration, default: 5m, description: How long the primary must be isolated before approvers are asked }
   isolated_for: { type: duration, default: 0s, description: The part of detection_threshold that has passed before the run starts }
-  share_pause:
-    type: duration
-    default: 10m
-    description: How long to monitor each stage of the consumer move before the next one
+  share_pause: { type: duration, default: 10m, description: The pause between two stages of a gradual move of the consumers }
+
+settings:
+  tolerated_lag: { type: duration, default: 1h, description: The largest consumer lag at which all consumers move at once }
+  resume_within: { type: duration, default: 2m, description: How long the applications may take to resume }
+  restart_time: { type: duration, default: 30s, description: The time to stop the mirror and restart the clients; only for estimates }
+  # The probes 'failover' and 'takeover', the 'selfheal failover' commands and the daemon read the rest.
+  tolerated_loss: { type: int, default: 0, description: The most records that the role on_call may give up }
+  peak_write_rate: { type: int, default: 0, description: The records per second that estimates assume if the measured rate is lower }
+  fence_within: { type: duration, default: 5m, description: The time of further writes that an approval covers }
+  primary_alias: { type: string, default: "", description: MirrorMaker's alias of the primary; by default its name }
+  secondary_alias: { type: string, default: "", description: MirrorMaker's alias of the secondary; by default its name }
+  mirror_policy: { type: enum, values: [default, identity], default: default, description: MirrorMaker's replication policy }
+  mirror_stale_after: { type: duration, default: 60s, description: The age at which a measurement or an uncopied record is too old }
+  ignored_topics: { type: string, default: "", description: "The topics that need no copy, as in: logs-*, scratch" }
+  ignored_groups: { type: string, default: "", description: The consumer groups that need not move }
+  pattern_groups: { type: string, default: "", description: The groups that also subscribe to the mirrored names of their topics }
 
 targets:
   primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
   secondary_brokers: { role: kafka_broker, cluster: "${{ parameters.secondary }}" }
-  mirrors: { role: mirror, cluster: "${{ parameters.secondary }}" }
-  # At least two independent observers: one in the secondary datacenter and one in a third location.
-  witnesses: { role: witness, cluster: "*" }
-  control: { role: failover_control, cluster: "*" }
 
 triggers:
   # An isolated datacenter times out, so its health is unknown rather than down. 'problem' reports the timeout.
   - condition: size(primary_brokers) > 0 && primary_brokers.all(n, n.problem != '' || n.health == 'down')
-    for: 5m                                # the daemon uses detection_threshold, because the trigger sets isolated_for
+    for: parameters.detection_threshold
     parameters: { isolated_for: parameters.detection_threshold }
-    cooldown: 2h
-    limit: 1 per 24h
-# The start needs approval, because the run suspends other automation before it asks about the failover.
-autonomy: approve
+    cooldown: 10m
+    limit: 6 per 24h
+autonomy: approve                          # only an approved start lifts the blast-radius limits
 mass_failure: true
-deadline: 355m
+deadline: 12h
 locks: [cluster]
 
+assume:
+  cancels: 1
+  nodes: { primary_brokers: 1, secondary_brokers: 1 }
+  summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
 properties:
-  - never: { step: promote_secondary, unless: "secondary_brokers.all(n, n.serving)" }
-  - before: { first: hold_automation, then: agreed }
-  - before: { first: agreed, then: take_lock }
-  - before: { first: take_lock, then: fence_primary }
-  - before: { first: fence_primary, then: stop_mirroring }
-  - before: { first: stop_mirroring, then: promote_secondary }
-  - before: { first: apply_offsets, then: switch_producers }
-  - at_most: { down_by_us: 0, of: secondary_brokers }
-  - every_path: { notifies: oncall, unless: not_needed }
-  - every_path: { ends_within: 6h30m }
+  - exclusive:
+      the primary accepts writes: { initially: true, until: fence_primary, from: unfence_primary }
+      the secondary accepts writes: { from: [open_secondary, switch_clients] }
+  - every_change: { after: [ask_on_call, ask_cto, ask_eng_vp] }
+  - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
+  - before: { first: stop_mirroring, then: apply_offsets }
+  - before: { first: apply_offsets, then: [open_secondary, switch_clients] }
   - possible: { ends: succeeded }
 
+define:
+  primary_servers: primary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
+  secondary_servers: secondary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
+  is_outage: "!steps.assess.results[0].source_serving"
+  found: steps.measure.results[0]
+  fenced: steps.measure_again.results[0]
+  findings: "([found.loss] + (found.risks + unready).map(r, 'Risk: ' + r) + found.notes).join('\\n')"
+  question: "parameters.primary + ' has been isolated for more than ' + string(parameters.detection_threshold) + '.\\n' + findings"
+  late: "parameters.primary + ' is fenced, but the loss has grown beyond the approved one. No cluster gets writes now.\\n' + fenced.loss"
+  stages: "(steps.ask_eng_vp.succeeded ? [[0, 10], [10, 50], [50, 100]] : [[0, 100]]).map(s, [dyn('consumers'), s[0], s[1]]) + [[dyn('producers'), 0, 100]]"
+
+report_to: [oncall]
+if_failed: { escalate: "No failover of ${{ parameters.primary }}: ${{ run.reason }}" }
 steps:
-  # ── 1. Probe from several places, so that a failure of our own link does not cause a failover ──
-  - id: witnesses_look
-    title: Check whether the witnesses reach the primary
-    probe:
-      targets: witnesses
-      expect_targets: 2..9
-      ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
-    timeout: 30s
-
-  - id: look_at_primary
-    title: Check whether Selfheal reaches the primary
-    probe: { targets: primary_brokers, kafka: { ask: [metadata] } }
-    timeout: 10s
-
-  - id: is_it_isolated
-    choose:
-      - when: >-
-          steps.look_at_primary.results.exists(r, r.problem == '' && r.serving)
-          || steps.witnesses_look.results.exists(r, r.answered && r.exit_status == 0)
-        next: not_needed
-      - when: steps.witnesses_look.results.all(r, r.answered && r.exit_status == 1)
-        next: tell_suspicion
-      - otherwise: cannot_tell             # every witness must give a clear result
-      - if_unknown: cannot_tell
-
-  # ── 2. For the first five minutes, only monitor ──
-  - id: tell_suspicion
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        No witness can reach ${{ parameters.primary }}. If it stays unreachable for
-        ${{ parameters.detection_threshold }} in all, approval for a failover to ${{ parameters.secondary }} will be requested.
-
-  - id: watch
-    title: Wait for the primary to return
-    wait:
-      targets: witnesses
-      ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
-      until: results.exists(r, r.answered && r.exit_status == 0)
-      every: 15s
-      consecutive: 3
-    # After the trigger has waited, the witnesses still get a minute to see the primary return.
-    timeout: >-
-      parameters.isolated_for < parameters.detection_threshold ? parameters.detection_threshold - parameters.isolated_for : duration('1m')
-    if_timed_out: confirm                  # the primary did not return
-    if_failed: cannot_tell
-  - id: tell_return
-    notify: { channels: [oncall], severity: warning, message: "${{ parameters.primary }} is reachable again. No action taken." }
-  - id: it_came_back
-    finish: { outcome: not_needed, message: the primary recovered on its own }
-
-  # A witness may have stopped answering during the wait, so ask each one again.
-  - id: confirm
-    title: Confirm the isolation with every witness
-    probe:
-      targets: witnesses
-      ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
-    timeout: 30s
-  - id: is_it_confirmed
-    choose:
-      - when: steps.confirm.results.all(r, r.answered && r.exit_status == 1)
-        next: hold_automation
-      - otherwise: cannot_tell
-      - if_unknown: cannot_tell
-
-  # ── 3. Suspend other automation, so that the clusters do not change during the approval ──
-  - id: hold_automation
-    run:
-      targets: control
-      expect_targets: 1
-      command: ["${{ parameters.site_folder }}/hold-automation"]
-      effect: changes
-      repeat: safe                         # suspending twice is harmless
-    timeout: 2m
-    if_failed: hand_over
-
-  # ── 4. Assess the data loss, the consumer lag and the health of the secondary ──
-  - id: assess_loss
-    title: Measure the data loss
-    probe:
-      targets: control
-      ssh: { command: ["${{ parameters.site_folder }}/would-lose", "${{ parameters.primary }}"] }
-    timeout: 1m
-
-  - id: assess_secondary
-    title: Check the secondary's health and its consumer lag
-    probe: { targets: secondary_brokers, kafka: { ask: [metadata, replication, lag] } }
-    timeout: 30s
-
-  - id: is_the_secondary_fit
-    choose:
-      - when: steps.assess_secondary.results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0)
-        next: decide
-      - otherwise: unfit
-      - if_unknown: unfit
-
-  - id: decide
-    title: Choose the approver
-    choose:
-      - when: steps.assess_loss.results[0].exit_status != 0
-        next: ask_cto
-      - when: steps.assess_secondary.results.exists(r, r.lag_seconds > 3600)
-        next: ask_eng_vp
-      - otherwise: ask_on_call
-      - if_unknown: ask_cto                # an unknown lag counts as data loss
-
-  # ── 5. Ask for approval. It covers only this plan and these targets, and a timeout counts as a refusal. ──
-  - id: ask_on_call
-    title: Fail over to the secondary?
-    approve:
-      message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
-        The program would-lose reports that its records were mirrored. Any write that it accepts between that check and the fence is lost.
-        Fence it and fail over to ${{ parameters.secondary }}? This cannot be undone; returning needs a failback.
-      from: [role:on_call]
-      needed: 1
-      timeout: 15m
-      on_timeout: refused
-      channels: [oncall]
-    if_failed: declined
-    next: look_again
-
-  - id: ask_cto
-    title: Fail over to the secondary and lose the unmirrored records?
-    approve:
-      message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
-        A failover would lose records, or the loss could not be measured: ${{ steps.assess_loss.results.map(r, r.answered ? r.stdout : 'the control host does not answer') }}
-        Fence it and fail over to ${{ parameters.secondary }} now, without those records?
-      from: [role:cto]
-      needed: 1
-      timeout: 15m
-      on_timeout: refused
-      channels: [oncall]
-    if_failed: declined
-    next: look_again
-
-  - id: ask_eng_vp
-    title: Fail over to the secondary and move its consumers in stages?
-    approve:
-      message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
-        Consumers in ${{ parameters.secondary }} are more than an hour behind, and moving them all at once would overload it.
-        Fence the primary and move them in three stages, with a pause of ${{ parameters.share_pause }} after each?
-      from: [role:eng_vp]
-      needed: 1
-      timeout: 15m
-      on_timeout: refused
-      channels: [oncall]
-    if_failed: declined
-
-  # The approval can take 15 minutes, so repeat the check.
-  - id: look_again
-    title: Check that the primary is still isolated
-    probe:
-      targets: witnesses
-      ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
-    timeout: 30s
-  - id: still_isolated
-    choose:
-      - when: steps.look_again.results.all(r, r.answered && r.exit_status == 1)
-        next: agreed
-      - when: steps.look_again.results.exists(r, r.answered && r.exit_status == 0)
-        next: tell_return
-      - otherwise: cannot_tell
-      - if_unknown: cannot_tell
-  - id: agreed
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        The failover from ${{ parameters.primary }} to ${{ parameters.secondary }} is starting.
-        ${{ parameters.primary }} will be fenced first.
-
-  # ── 6. Take the lock, so that only one failover runs at a time ──
-  - id: take_lock
-    run:
-      targets: control
-      command: ["${{ parameters.site_folder }}/lock", take, "${{ run.id }}"]
-      effect: changes
-    timeout: 1m
-    verify:
-      ssh: { command: ["${{ parameters.site_folder }}/lock", held, "${{ run.id }}"] }
-      expect: result.exit_status == 0
-    if_failed: hand_over
-    if_in_doubt: hand_over
-
-  # ── 7. Fence the primary and verify it: the writes of two primaries cannot be merged ──
-  - id: fence_primary
-    run:
-      targets: control
-      command: ["${{ parameters.site_folder }}/fence", "${{ parameters.primary }}"]
-      effect: fences
-    timeout: 5m
-    verify:
-      ssh: { command: ["${{ parameters.site_folder }}/is-fenced", "${{ parameters.primary }}"] }
-      expect: result.exit_status == 0
-      every: 5s
-    if_failed: not_fenced
-    if_in_doubt: not_fenced
-  - id: fence_holds
-    title: Check that three writes in a row are refused
-    wait:
-      targets: control
-      ssh: { command: ["${{ parameters.site_folder }}/is-fenced", "${{ parameters.primary }}"] }
-      until: result.exit_status == 0
-      every: 5s
-      consecutive: 3
-    timeout: 2m
-    if_failed: not_fenced
-
-  # ── 8. Stop mirroring, so that a returning primary does not overwrite new records ──
-  - id: stop_mirroring
-    run: { targets: mirrors, service: mirror_maker, do: stop, batch: { size: 1, max_failures: 0 } }
-    timeout: 2m
-    verify:
-      ssh: { command: ["${{ parameters.site_folder }}/mirroring-stopped"] }
-      expect: result.exit_status == 0
-    if_failed: hand_over
-    if_in_doubt: hand_over
-
-  # ── 9. Promote the secondary. From here on, returning needs a failback. ──
-  - id: promote_secondary
-    run:
-      targets: control
-      command: ["${{ parameters.site_folder }}/promote", "${{ parameters.secondary }}"]
-      effect: promotes
-    require: secondary_brokers.all(n, n.serving)
-    timeout: 10m
-    verify:
-      ssh: { command: ["${{ parameters.site_folder }}/is-promoted", "${{ parameters.secondary }}"] }
-      expect: result.exit_status == 0
-      every: 5s
-    if_refused: hand_over                  # nothing was promoted: a broker of the secondary failed at the last moment
-    if_failed: stuck_between
-    if_in_doubt: stuck_between
-
-  # ── 10. Apply the offsets. They may be too early but never too late, and the program keeps the old ones. ──
-  - id: apply_offsets
-    run:
-      targets: control
-      command: ["${{ parameters.site_folder }}/offsets", apply, "${{ parameters.secondary }}"]
-      effect: moves_data
-    timeout: 10m
-    verify:
-      ssh: { command: ["${{ parameters.site_folder }}/offsets", applied, "${{ parameters.secondary }}"] }
-      expect: result.exit_status == 0
-      every: 5s
-    if_failed: stuck_between
-    if_in_doubt: stuck_between
-
-  # ── 11. Switch clients: consumers first, producers last. ──
-  - id: switch_consumers
-    title: Move the consumers, all at once or in stages
-    for_each:
-      as: share
-      in: "steps.ask_eng_vp.succeeded ? [10, 50, 100] : [100]"
-      stop_after_failures: 1
+  - title: Check the clusters
     steps:
-      - id: switch_share
-        run:
-          targets: control
-          command: ["${{ parameters.site_folder }}/switch", consumers, "${{ parameters.secondary }}", "${{ string(share) }}"]
-          effect: changes
-          repeat: safe                     # clients that have moved stay where they are
+      - id: assess
+        title: Compare the primary with its copy
+        probe: { failover: &pair { source: "${{ parameters.primary }}", target: "${{ parameters.secondary }}" } }
+        timeout: 1m
+      - set: { blocked: "''.split('')", unready: "''.split('')" }
+      - title: Has Selfheal lost the primary?
+        if: is_outage
+        then:
+          - when: parameters.isolated_for < parameters.detection_threshold
+            notify:
+              channels: [oncall]
+              severity: critical
+              message: ${{ parameters.primary }} cannot be reached. If no witness reaches it within ${{ parameters.detection_threshold - parameters.isolated_for }}, approval for a failover will be requested.
+          # A failure of Selfheal's own link must not cause a failover.
+          - id: ask_witnesses
+            title: Wait for a witness to reach the primary
+            call:
+              runbook: failover_witnesses
+              with: { brokers: primary_servers, other_brokers: secondary_servers, period: parameters.detection_threshold - parameters.isolated_for }
+          - if: steps.ask_witnesses.outcome == 'not_needed'
+            then: [finish: &reachable { outcome: not_needed, severity: warning, message: "A witness reaches ${{ parameters.primary }}. No failover." }]
+        else:
+          - title: Check that every witness reaches the primary
+            call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers, expect: "'reachable'" } }
+            if_failed: [set: { blocked: "blocked + [run.reason]" }]
+      - title: Check that the primary can be fenced
+        call: { runbook: failover_fence, with: { datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder } }
+        if_failed: [set: { blocked: "blocked + [run.reason]" }]
+      - title: Check that the mirror can be stopped
+        call: { runbook: failover_mirror, with: { datacenter: parameters.secondary } }
+        if_failed: [set: { blocked: "blocked + [run.reason]" }]
+      - title: Check that the clients can be switched
+        call:
+          runbook: failover_clients
+          with: { clients: "'all'", datacenter: parameters.secondary, bootstrap_servers: secondary_servers, site_folder: parameters.site_folder }
+        if_failed: [set: { unready: "[run.reason]" }]
+      - id: measure
+        title: Measure the loss
+        probe: { failover: *pair }
+        timeout: 1m
+      - title: Nothing prevents a failover
+        ensure: size(found.obstacles + blocked) == 0
+        else: "${{ parameters.secondary }} cannot take over from ${{ parameters.primary }}:\n${{ (found.obstacles + blocked + found.risks + unready).join('\\n') }}"
+      - title: Is this only a check?
+        if: "!is_outage"
+        then:
+          - title: No risk was found
+            ensure: size(found.risks + unready) == 0
+            else: { escalate: "${{ parameters.primary }} is serving, but a failover would be at risk.\n${{ findings }}", severity: warning }
+          - finish:
+              outcome: not_needed
+              message: |-
+                ${{ parameters.primary }} is serving, and ${{ parameters.secondary }} is ready to take over. ${{ findings }}
+                Expected time without writes: ${{ parameters.detection_threshold + settings.restart_time }}, plus the time that the approvers take. Not checked: writing offsets, topics and the canary record.
+
+  - title: Ask for approval
+    steps:
+      - id: ask_cto
+        title: Fail over to the secondary and lose the unmirrored records?
+        when: "!found.tolerated"
+        approve: { message: "${{ question }}\nFence it and fail over to ${{ parameters.secondary }}, and accept this loss? Returning needs a failback.", from: [role:cto], timeout: 15m, on_timeout: refused, channels: [oncall] }
+      - id: ask_eng_vp
+        title: Fail over to the secondary and move its consumers in stages?
+        when: found.tolerated && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
+        approve:
+          message: "${{ question }}\nConsumers are ${{ found.consumer_lag_seconds }} s behind. Fence it, and move them in three stages, ${{ parameters.share_pause }} apart?"
+          from: [role:eng_vp]
+          timeout: 15m
+          on_timeout: refused
+          channels: [oncall]
+      - id: ask_on_call
+        title: Fail over to the secondary?
+        when: found.tolerated && !steps.ask_eng_vp.succeeded
+        approve: { message: "${{ question }}\nFence it and fail over to ${{ parameters.secondary }}? Returning needs a failback.", from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
+
+  - title: Fence the primary
+    steps:
+      - id: take_lock
+        title: Take the failover lock
+        run: { local: true, command: [selfheal, failover, lock, "${{ parameters.primary }}"], effect: changes }
+      - id: confirm
+        title: Check that the primary is still isolated
+        call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers } }
+      - if: steps.confirm.outcome == 'not_needed'
+        then: [finish: *reachable]
+      - id: fence_primary
+        title: Block the primary's clients
+        call:
+          runbook: failover_fence
+          with: { action: "'fence'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+      # A primary that returns would otherwise append old records after new ones.
+      - id: stop_mirroring
+        title: Stop the mirror
+        call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: parameters.secondary } }
+      - id: measure_again
+        title: Measure the final loss
+        probe: { failover: { source: "${{ parameters.primary }}", target: "${{ parameters.secondary }}", approved_loss: "${{ found.allowance }}" } }
+        timeout: 1m
+      - id: ask_cto_again
+        title: Continue the failover with a larger loss?
+        when: "!fenced.covered && !fenced.tolerated"
+        approve: { message: "${{ late }}\nContinue? A refusal removes the fence.", from: [role:cto], timeout: 15m, on_timeout: refused, channels: [oncall] }
+      - id: ask_on_call_again
+        title: Continue the failover with a larger loss?
+        when: "!fenced.covered && fenced.tolerated"
+        approve: { message: "${{ late }}\nContinue? A refusal removes the fence.", from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
+      - id: apply_offsets
+        title: Create the missing topics, and set the groups' offsets
+        run: { local: true, command: [selfheal, failover, hand-over, "${{ parameters.primary }}", "${{ parameters.secondary }}"], effect: changes }
         timeout: 5m
-      - id: watch_share
-        when: share < 100
-        pause: parameters.share_pause
-      - id: secondary_bears_it
-        wait:
-          targets: secondary_brokers
-          kafka: { ask: [metadata, replication] }
-          until: results.all(r, r.serving && r.offline == 0)
-          every: 10s
-          consecutive: 3
-        timeout: 15m
-    if_failed: stuck_between
+        retry: { attempts: 3, initial: 2s }
+      - id: canary
+        title: Write and read a test record in the secondary
+        run: { local: true, command: [selfheal, kafka, canary, "${{ secondary_brokers[0].name }}"], effect: changes, repeat: safe }
+        retry: { attempts: 3, initial: 5s }
 
-  - id: switch_producers
-    run:
-      targets: control
-      command: ["${{ parameters.site_folder }}/switch", producers, "${{ parameters.secondary }}", "100"]
-      effect: changes
-      repeat: safe                         # as above
-    timeout: 5m
-    if_failed: stuck_between
+  - title: Move the clients
+    if_failed:
+      escalate: >-
+        The failover stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Clients may have no cluster to write to. ${{ parameters.primary }} was
+        fenced, the mirror is stopped, and this run keeps the lock. Fix the cause, and continue with 'selfheal retry ${{ run.id }}'.
+    steps:
+      - id: open_secondary
+        title: Unblock the secondary's clients, which a failback leaves blocked
+        call:
+          runbook: failover_fence
+          with: { action: "'unfence'", datacenter: parameters.secondary, brokers: secondary_servers, site_folder: parameters.site_folder }
+      - id: switch_clients
+        title: Switch the consumers, and then the producers
+        # selfheal: allow RB0412 because producers must move even if a consumer cannot be restarted
+        for_each: { as: stage, in: stages, keep_going: true }
+        steps:
+          - id: write_key
+            title: Write the clients' key
+            run: { local: true, command: [selfheal, failover, switch, "${{ stage[0] }}", "${{ parameters.secondary }}", "${{ stage[2] }}"], effect: changes }
+          - id: move_clients
+            title: Move the clients that do not read the key
+            call:
+              runbook: failover_clients
+              with:
+                { action: "'switch'", clients: "string(stage[0])", previous_share: "int(stage[1])", share: "int(stage[2])",
+                  datacenter: parameters.secondary, bootstrap_servers: secondary_servers, site_folder: parameters.site_folder }
+          - when: int(stage[2]) < 100
+            pause: parameters.share_pause
+      - id: still_fenced
+        title: Check that the primary is still fenced
+        call:
+          runbook: failover_fence
+          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+      - id: record
+        title: Record the secondary as active
+        run: { local: true, command: [selfheal, failover, record, "${{ parameters.secondary }}"], effect: changes }
+      - id: release_lock
+        title: Release the lock
+        run: { local: true, command: [selfheal, failover, unlock], effect: changes }
 
-  # ── 12. Validate end to end, and check that the old primary is still fenced ──
-  - id: canary
-    title: Write and read a test record in the secondary, three times in a row
-    wait:
-      targets: control
-      ssh: { command: ["${{ parameters.site_folder }}/canary", "${{ parameters.secondary }}"] }
-      until: result.exit_status == 0
-      every: 10s
-      consecutive: 3
-    timeout: 10m
-    if_failed: stuck_between
-  - id: still_fenced
-    wait:
-      targets: control
-      ssh: { command: ["${{ parameters.site_folder }}/is-fenced", "${{ parameters.primary }}"] }
-      until: result.exit_status == 0
-      every: 5s
-      consecutive: 3
-    timeout: 2m
-    if_failed: stuck_between
-
-  # ── 13. Record the promoted epoch, the cut-over point and the fence, for the failback ──
-  - id: record
-    run:
-      targets: control
-      command: ["${{ parameters.site_folder }}/record", "${{ parameters.secondary }}", "${{ run.id }}"]
-      effect: changes
-      repeat: safe                         # recording the active side twice is harmless
-    timeout: 2m
-    if_failed: stuck_between
-  # Release the lock last, so that no second failover starts while this one is incomplete.
-  - id: release_lock
-    run:
-      targets: control
-      command: ["${{ parameters.site_folder }}/lock", release, "${{ run.id }}"]
-      effect: changes
-      repeat: safe                         # releasing twice is harmless
-    timeout: 1m
-    if_failed: stuck_between
-  - id: announce
-    notify:
-      channels: [oncall]
+  - id: applications
+    title: Wait for the applications to resume
+    wait: { takeover: *pair, until: result.resumed && !result.mirror_running, every: 3s }
+    timeout: settings.resume_within
+    if_failed: { escalate: "The clients were pointed at ${{ parameters.secondary }}, but not all is well.\n${{ steps.applications.results[0].applications }}" }
+  - finish:
+      outcome: succeeded
       severity: critical
-      message: >-
-        ${{ parameters.secondary }} has taken over after ${{ run.elapsed }}. ${{ parameters.primary }} stays fenced, and
-        must not be unfenced without a failback. Other automation stays suspended until you run
-        ${{ parameters.site_folder }}/resume-automation.
-  - id: done
-    finish: { outcome: succeeded }
+      message: "${{ parameters.secondary }} has taken over. ${{ parameters.primary }} must stay fenced until a failback.\n${{ steps.applications.results[0].applications }}"
 
-  # ── Escalations and other endings. 'finally' reports the state that the run leaves behind. ──
-  - id: not_fenced
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        The fence of ${{ parameters.primary }} could not be verified, so ${{ parameters.secondary }} was not promoted:
-        the writes of two primaries cannot be merged. ${{ run.reason }}
-  - id: stop_unfenced
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-  - id: stuck_between
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-  - id: unfit
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        ${{ parameters.primary }} is isolated, but ${{ parameters.secondary }} cannot take over, because it is unhealthy
-        or unreachable. ${{ steps.assess_secondary.results.filter(r, r.problem != '').map(r, r.target.name + ': ' +
-        r.problem) }}
-  - id: stop_unfit
-    finish: { outcome: escalated, message: the secondary is not healthy enough to take over }
-
-  - id: cannot_tell
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        No failover: the witnesses could not confirm that ${{ parameters.primary }} is isolated. Check the witnesses.
-        Details: ${{ run.reason }}
-  - id: stop_unseen
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-  - id: declined
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: "No failover of ${{ parameters.primary }}: ${{ run.reason }}"
-  - id: stop_declined
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-  - id: hand_over
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        The failover stopped at ${{ run.step }}: ${{ run.reason }}. ${{ parameters.secondary }} was not promoted, and
-        the completed steps are being rolled back.
-  - id: give_up
-    finish: { outcome: escalated, message: "${{ run.reason }}" }
-
-  - id: not_needed
-    finish: { outcome: not_needed, message: the primary is reachable }
-
-on_failure:
-  - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
-
-# Runs however the run ends, also after a cancel. Until the promotion only the primary has all records, so it is
-# unfenced.
+# Until the secondary is opened, only the primary has all records. A step that fails here does not keep the lock taken.
 finally:
-  - id: how_far_did_it_come
-    choose:
-      - when: steps.hold_automation.outcome in ['', 'refused'] || steps.release_lock.succeeded
-        next: over
-      - when: "!(steps.promote_secondary.outcome in ['', 'refused'])"
-        next: tell_half_way
-      - when: "!(steps.take_lock.outcome in ['', 'succeeded'])"
-        next: what_is_left                 # another failover may hold the lock and rely on these changes
-      - when: steps.take_lock.outcome in ['', 'succeeded']
-        next: unfence_primary
-      - otherwise: what_is_left
-      - if_unknown: what_is_left
-  - id: unfence_primary
-    when: steps.fence_primary.outcome != ''
-    run:
-      targets: control
-      command: ["${{ parameters.site_folder }}/unfence", "${{ parameters.primary }}"]
-      effect: changes
-    timeout: 5m
-    retry: { attempts: 3, backoff: fixed, initial: 10s }
-    if_failed: what_is_left
-    if_in_doubt: what_is_left
-  - id: mirror_again
-    when: steps.stop_mirroring.outcome != ''
-    run: { targets: mirrors, service: mirror_maker, do: start }
-    timeout: 2m
-    if_failed: what_is_left
-    if_in_doubt: what_is_left
-  - id: resume_automation
-    run: { targets: control, command: ["${{ parameters.site_folder }}/resume-automation"], effect: changes }
-    timeout: 2m
-    if_failed: what_is_left
-    if_in_doubt: what_is_left
-  - id: give_lock_back
-    when: steps.take_lock.succeeded
-    run: { targets: control, command: ["${{ parameters.site_folder }}/lock", release, "${{ run.id }}"], effect: changes }
-    timeout: 1m
-    if_failed: what_is_left
-    if_in_doubt: what_is_left
-  - id: tell_as_before
-    notify:
-      channels: [oncall]
-      severity: warning
-      message: >-
-        ${{ parameters.secondary }} was not promoted, and everything was rolled back: each command to unfence
-        ${{ parameters.primary }}, start its mirror, free the lock and resume other automation succeeded or was not needed.
-        Check that ${{ parameters.primary }} accepts writes and is mirrored.
-  - id: over
-    finish: { outcome: succeeded }
-
-  - id: what_is_left
-    set:
-      left: >-
-        (steps.fence_primary.outcome == '' || steps.unfence_primary.succeeded ? []
-        : [parameters.primary + ' may be fenced, so that no datacenter accepts writes: ' + parameters.site_folder + '/unfence ' + parameters.primary])
-        + (steps.stop_mirroring.outcome == '' || steps.mirror_again.succeeded ? [] : ['the mirror is stopped: start mirror_maker on its hosts'])
-        + (steps.resume_automation.succeeded ? [] : ['other automation is suspended: ' + parameters.site_folder + '/resume-automation'])
-        + (steps.take_lock.outcome == '' || steps.give_lock_back.succeeded ? []
-        : ['the lock may be held: ' + parameters.site_folder + '/lock release ' + run.id])
-  - id: tell_what_is_left
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        ${{ parameters.secondary }} was not promoted, and the rollback is incomplete: ${{ run.reason }}. Unless another
-        failover is in progress, fix these manually: ${{ left.join('; ') }}
-  - id: over_with_something_left
-    finish: { outcome: succeeded }
-
-  - id: tell_half_way
-    notify:
-      channels: [oncall]
-      severity: critical
-      message: >-
-        The failover stopped halfway, at ${{ run.step }}: ${{ run.reason }}. ${{ steps.switch_producers.succeeded ?
-        parameters.secondary + ' accepts writes.' : 'POSSIBLY NO DATACENTER ACCEPTS WRITES.' }}
-        ${{ parameters.primary }} ${{ steps.still_fenced.outcome in ['', 'succeeded'] ? 'is fenced' :
-        'MAY ALSO ACCEPT WRITES: fence it first' }}. The mirror is stopped, other automation is suspended, and the lock
-        is still held. Do not start the runbook again. Continue manually in this order: ${{ [['promote',
-        steps.promote_secondary.outcome], ['offsets apply', steps.apply_offsets.outcome], ['switch consumers',
-        steps.switch_consumers.outcome], ['switch producers', steps.switch_producers.outcome], ['canary',
-        steps.canary.outcome], ['record', steps.record.outcome], ['lock release ' + run.id, steps.release_lock.outcome]]
-        .map(s, s[0] + (s[1] == '' ? ' (not started)' : ' (' + s[1] + ')')).join(', ') }}.
-        ${{ steps.promote_secondary.succeeded ? '' : 'If ' + parameters.site_folder + '/is-promoted ' +
-        parameters.secondary + ' fails, you can roll back instead: run ' + parameters.site_folder + '/unfence ' +
-        parameters.primary + ', then start the mirror and the automation again.' }}
+  - title: Must the run be rolled back?
+    if: steps.take_lock.outcome != '' && steps.open_secondary.outcome == ''
+    then:
+      - id: unfence_primary
+        when: steps.fence_primary.outcome != ''
+        call:
+          runbook: failover_fence
+          with: { action: "'unfence'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+        if_failed: [notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}. Unless another failover needs the fence, run builtin:failover_fence with action=unfence." }]
+      - id: mirror_again
+        when: steps.stop_mirroring.outcome != ''
+        call: { runbook: failover_mirror, with: { action: "'start'", datacenter: parameters.secondary } }
+        if_failed: [notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}" }]
+      - id: give_lock_back
+        run: { local: true, command: [selfheal, failover, unlock], effect: changes }
+      - when: steps.unfence_primary.succeeded
+        notify: { channels: [oncall], severity: warning, message: "The failover was rolled back. ${{ parameters.primary }} is not fenced, and this run has released the lock." }

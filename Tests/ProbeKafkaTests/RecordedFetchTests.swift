@@ -53,6 +53,13 @@ import Testing
     @Test func `aborted transactions and their markers are left out`() throws {
         #expect(try Self.reply("tx").batches.count == 6)
         #expect(try Self.records("tx").map { String(decoding: $0.value ?? [], as: UTF8.self) } == ["kept1", "kept2"])
+        #expect(try Self.reply("tx").committed.map(\.offsets.count) == [1, 1])
+    }
+
+    /// The values are those of Kafka's own test.
+    @Test func `keys are hashed as Kafka's producer does`() {
+        let hashes = ["21", "foobar", "a-little-bit-long-string", "abc"].map { MirroredCluster.murmur2(Array($0.utf8)) }
+        #expect(hashes.map(Int32.init(bitPattern:)) == [-973_932_308, -790_332_482, -985_981_536, 479_470_107])
     }
 
     @Test func `compression is recognized`() throws {

@@ -49,6 +49,8 @@ struct MutantGenerator {
     private var fromProperties: [Mutant] {
         self.plan.properties.compactMap { property -> Mutant? in
             switch property {
+            // FailoverProofTests plants the mistakes for these.
+            case .exclusive, .everyChange: return nil
             case .before(let first, let then):
                 return self.mutant("'\(first)' before '\(then)' is passed over", breaks: property) { plan in
                     plan.change(first) { $0.when = self.never }

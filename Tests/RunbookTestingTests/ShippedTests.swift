@@ -77,7 +77,7 @@ import Testing
         ),
         Mutant(runbook: "restart_service", original: "    if_in_doubt: continue\n", planted: ""),
         Mutant(
-            runbook: "multi_dc_failover",
+            runbook: "site_failover",
             original: "exit_status != 0\n        next: ask_cto",
             planted: "exit_status == 3\n        next: ask_cto"
         ),

@@ -28,6 +28,9 @@ struct ProbeFindings {
             "under_replicated", "offline", "lag_seconds", "ready_pods", "days_left", "addresses",
         ]
 
+    /// The lists whose entries come first, each on its own line after a label.
+    private static let listedFields = [("obstacles", "obstacle"), ("risks", "risk")]
+
     /// The descriptors' headline fields, each name once.
     private static let headlineFields = ProbeDescriptor.all.flatMap(\.headlineFields).reduce(into: [String]()) {
         if !$0.contains($1) { $0.append($1) }
@@ -44,7 +47,14 @@ struct ProbeFindings {
                 groups.append((finding, [target]))
             }
         }
-        let lines = groups.map { "\($0.targets.abbreviatedList): \($0.finding)" }
+        let listed = Self.listedFields.flatMap { name, label -> [String] in
+            if case .strings(let texts) = reports.first?.facts[name] {
+                texts.map { "\(label): \($0.printable)" }
+            } else {
+                []
+            }
+        }
+        let lines = listed + groups.map { "\($0.targets.abbreviatedList): \($0.finding)" }
         let more = lines.count - Self.lineLimit
         self.lines =
             lines.prefix(Self.lineLimit) + (more > 0 ? ["… and \(more) more findings; --format json has them"] : [])

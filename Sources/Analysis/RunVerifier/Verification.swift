@@ -35,6 +35,7 @@ package struct Verification: Sendable {
         inventory: Inventory,
         assumptions: Assumptions
     ) throws(Refusal) {
+        let plan = try plan.summarizingCalls()
         guard inventory.nodes.count <= AbstractCluster.capacity else {
             throw Refusal(
                 message:

@@ -6,6 +6,7 @@ import ProjectFiles
 import RunPlan
 import RunVocabulary
 import RunbookSource
+import SelfhealConfiguration
 
 extension RunbookFile {
     /// The exit status of a command that needs a plan and has none.
@@ -17,15 +18,38 @@ extension RunbookFile {
     ///
     /// They go to standard error, or are the JSON output.
     static func loadOrExit(_ path: String, _ format: OutputFormat = .text) throws -> Plan {
-        let loaded = self.load(path)
-        guard let plan = loaded.plan else {
+        try self.load(path).planOrExit(format)
+    }
+
+    /// Loads the steps that run for a path in a configuration, by default the local one, and says if they are others.
+    static func loadOrExit(
+        _ path: String,
+        _ format: OutputFormat = .text,
+        asIn given: SelfhealConfiguration?
+    ) throws -> Plan {
+        let written = self.load(path)
+        guard written.hasVariants, let configuration = given ?? LocalSite.configuration else {
+            return try written.planOrExit(format)
+        }
+        let variant = written.variant(for: configuration)
+        if variant.plan?.regions != written.plan?.regions {
+            LocalSite.announce(
+                configuration.usesSitePrograms ? "the site's programs" : variant.file.path,
+                inPlaceOf: path
+            )
+        }
+        return try variant.planOrExit(format)
+    }
+
+    func planOrExit(_ format: OutputFormat = .text) throws -> Plan {
+        guard let plan = self.plan else {
             switch format {
-            case .text: Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
+            case .text: Terminal.printMessage(DiagnosticRenderer(files: self.files).render(self.diagnostics))
             case .json:
-                let diagnostics = JSONMember("diagnostics", .array(loaded.diagnostics.map(\.json)))
+                let diagnostics = JSONMember("diagnostics", .array(self.diagnostics.map(\.json)))
                 Terminal.output(JSON.object([JSONMember("proved", .bool(false)), diagnostics]).prettyText)
             }
-            throw loaded.failure
+            throw self.failure
         }
         return plan
     }

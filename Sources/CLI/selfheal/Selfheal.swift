@@ -45,7 +45,7 @@ struct Selfheal: AsyncParsableCommand {
                 subcommands: [
                     Approve.self, Deny.self, Confirm.self, Answer.self, Acknowledge.self, Cancel.self, Settle.self,
                     CloseCommand.self,
-                    KafkaCommand.self,
+                    KafkaCommand.self, FailoverCommandLine.self,
                     TokenCommand.self,
                     LoginLink.self, AuditCommand.self,
                 ]

@@ -55,6 +55,16 @@ extension Diagnostic {
         )
     }
 
+    static func summaryOfNoCall(_ name: String, at span: SourceSpan, known: [String]) -> Self {
+        self.error(
+            650,
+            "no step calls a runbook named '\(name)'",
+            at: span,
+            help: "'summarized' lists the names of called runbooks, without a directory or 'builtin:'",
+            typo: DidYouMean.typo(for: name, among: known)
+        )
+    }
+
     static func builtInRoleIsNoQuorum(_ role: String, at span: SourceSpan) -> Self {
         self.error(650, "the built-in role '\(role)' is not a quorum", at: span, help: "remove it from 'quorums'")
     }

@@ -6,7 +6,7 @@ import SelfhealEngine
 
 /// The values that the control service stores.
 extension StateKeys {
-    static let credentials = StateKey<[Credential]>(json: "credentials")
+    static let credentials = StateKey<[Credential]>(json: StateKeys.credentialsName)
     /// The latest sign-in of each listed person at the identity provider.
     static let providerUsers = StateKey<[ProviderUser]>(json: "oidc users")
     /// The people that the configuration lists or has listed.

@@ -4,6 +4,7 @@
 import CPages
 import RunbookLanguage
 import RunbookSource
+import SelfhealConfiguration
 
 /// The repository's files that are embedded in the program: runbooks, their tests, incidents and language pages.
 package enum EmbeddedFiles {
@@ -20,7 +21,8 @@ package enum EmbeddedFiles {
 
     /// The names of the shipped runbooks, sorted.
     package static var runbookNames: [String] {
-        self.names(in: "runbooks").filter { !$0.hasSuffix(TestFiles.ending) }.map { String($0.dropLast(".yaml".count)) }
+        let files = self.names(in: "runbooks").filter { !$0.hasSuffix(TestFiles.ending) }
+        return (files.map { String($0.dropLast(".yaml".count)) } + FailoverNames.all.map(\.former)).sorted()
     }
 
     /// Returns a file by its path in the repository.
@@ -36,6 +38,9 @@ package enum EmbeddedFiles {
 
     /// Reads the file behind `builtin:NAME`.
     static func read(builtin name: String) -> Result<[UInt8], TextFile.Problem> {
+        if let names = FailoverNames.all.first(where: { [$0.former, "\($0.former).test"].contains(name) }) {
+            return self.read(builtin: names.current + name.dropFirst(names.former.count), as: names.former)
+        }
         if let bytes = self.all[name.hasPrefix("incidents/") ? "examples/\(name).yaml" : "runbooks/\(name).yaml"] {
             return .success(bytes)
         }
@@ -43,5 +48,13 @@ package enum EmbeddedFiles {
             DidYouMean.suggestion(for: name, among: self.runbookNames).map { "did you mean '\($0)'?" }
             ?? "'selfheal library list' shows the names"
         return .failure(TextFile.Problem(reason: "there is no such built-in runbook; \(advice)", isMissing: true))
+    }
+
+    /// Reads a runbook or its tests, with another name for the runbook.
+    static func read(builtin file: String, as name: String) -> Result<[UInt8], TextFile.Problem> {
+        let own = file.prefix { $0 != "." }
+        return self.read(builtin: file).map { bytes in
+            ["runbook", "tests"].reduce(bytes) { $0.replacing("\n\($1): \(own)".utf8, with: "\n\($1): \(name)".utf8) }
+        }
     }
 }

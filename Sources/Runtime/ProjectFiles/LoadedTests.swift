@@ -42,7 +42,7 @@ package struct LoadedTests {
             BuiltinPath.resolve(name.value, from: document.file.path)
             ?? (name.value.hasPrefix("/") || directory == "." ? name.value : "\(directory)/\(name.value)")
         loaded.runbook = runbook
-        let file = RunbookFile.load(runbook)
+        let file = RunbookFile.load(runbook).variant(for: draft?.cases.map(\.scenario) ?? [])
         loaded.plan = file.plan
         loaded.called = file.files.map(\.path).filter { $0 != runbook }
         if let plan = file.plan, loaded.tests == nil, let draft {

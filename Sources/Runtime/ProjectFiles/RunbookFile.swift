@@ -17,7 +17,7 @@ import Synchronization
 /// A runbook file with its diagnostics and, if it has no errors, its plan.
 package struct RunbookFile {
     package let file: SourceFile
-    package private(set) var diagnostics: [Diagnostic]
+    package internal(set) var diagnostics: [Diagnostic]
     package internal(set) var plan: Plan?
     /// The locations of the names under `targets:`.
     var selections: [String: SourceSpan] = [:]
@@ -162,7 +162,7 @@ package struct RunbookFile {
         let loader = RunbookLoader(knowsZone: SystemZones.knows) { called.read($0) }
         let checked = CheckedRunbook(document, loader: loader, roles: roles)
         let selections = (checked.root?["targets"]?.mapping ?? []).map { ($0.key.text, $0.key.span) }
-        return RunbookFile(
+        var file = RunbookFile(
             file: checked.file,
             diagnostics: checked.diagnostics,
             plan: checked.plan,
@@ -170,6 +170,8 @@ package struct RunbookFile {
             called: called.files,
             checked: checked
         )
+        file.diagnostics = file.supersededCopy.map { ([$0] + file.diagnostics).inSourceOrder() } ?? file.diagnostics
+        return file
     }
 }
 

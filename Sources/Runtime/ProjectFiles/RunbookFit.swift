@@ -74,12 +74,26 @@ package enum RunbookFit {
         // A trigger plays no part in a run that was started manually.
         let needs = (binding.run == Self.noRun ? preview.triggerNeeds : []) + preview.steps.flatMap(\.needs)
         let diagnostics =
-            mismatches.map { Diagnostic($0, in: runbook) } + needs.map { Diagnostic($0, in: runbook) }
+            (self.missingCoordinator(binding.plan, configuration) + mismatches).map { Diagnostic($0, in: runbook) }
+            + needs.map { Diagnostic($0, in: runbook) }
             + self.lateEscalations(of: binding.plan, in: runbook, configuration.escalation)
         var reported: Set<String> = []
         return Suppressions.applyAgain(to: diagnostics, in: runbook.file, runbook.root).inSourceOrder().filter {
             $0.code != .unmetNeed || reported.insert($0.message).inserted
         }
+    }
+
+    private static func missingCoordinator(_ plan: Plan, _ configuration: SelfhealConfiguration) -> [PreflightProblem] {
+        guard plan.assessesFailover, !configuration.hasBuiltInFailover else {
+            return []
+        }
+        return [
+            PreflightProblem(
+                message: "the probe 'failover' needs the brokers of two clusters, and a coordinator",
+                help:
+                    "add 'clusters' and 'multi_datacenter.coordination'; with your own programs, use builtin:site_failover"
+            )
+        ]
     }
 
     /// Returns a warning for each gate that times out before the last level of a policy is paged.

@@ -4,6 +4,7 @@
 import RunbookLanguage
 import RunbookSource
 import RunbookYAML
+import SelfhealConfiguration
 
 /// Lists, reads and copies the shipped runbooks.
 package enum RunbookLibrary {
@@ -12,6 +13,8 @@ package enum RunbookLibrary {
         package let title: String
         /// Whether the runbook has triggers, which the daemon needs to watch it.
         package let hasTriggers: Bool
+        /// The runbook that new sites should use instead, if there is one.
+        package let successor: String?
     }
 
     /// The result of copying one file.
@@ -28,11 +31,23 @@ package enum RunbookLibrary {
         case notWritten(path: String, reason: String)
     }
 
+    private static let successors = Dictionary(
+        uniqueKeysWithValues: FailoverNames.all.flatMap {
+            [($0.former, $0.current), ($0.withSitePrograms, $0.current)]
+        }
+            + ["failover_coordinator", "failover_readiness"].map { ($0, FailoverNames.failover.current) }
+    )
+
     package static var entries: [Entry] {
         EmbeddedFiles.runbookNames.map { name in
             // The text is parsed but not compiled, which would take most of a second for all runbooks.
             let root = YAMLDocument.parse(path: name, bytes: (try? self.bytes(of: name)) ?? []).root
-            return Entry(name: name, title: root?["title"]?.scalar?.text ?? "", hasTriggers: root?["triggers"] != nil)
+            return Entry(
+                name: name,
+                title: root?["title"]?.scalar?.text ?? "",
+                hasTriggers: root?["triggers"] != nil,
+                successor: self.successors[name]
+            )
         }
     }
 
@@ -54,9 +69,9 @@ package enum RunbookLibrary {
             throw .unknownName(reason: "it is not a runbook; 'selfheal library list' shows the names")
         }
         let names = RunbookFile.load(path).files.compactMap { BuiltinPath.name(in: $0.path) }
-        let files = names.flatMap { ["\($0).yaml", $0 + TestFiles.ending] }.compactMap { file in
-            EmbeddedFiles.bytes(of: "runbooks/\(file)").map {
-                (path: RunbookLoader.normal("\(directory)/\(file)"), bytes: $0)
+        let files = names.flatMap { [$0, "\($0).test"] }.compactMap { file in
+            (try? self.bytes(of: file)).map {
+                (path: RunbookLoader.normal("\(directory)/\(file).yaml"), bytes: $0)
             }
         }
         let conflicts = files.filter {
@@ -81,7 +96,7 @@ package enum RunbookLibrary {
         return copied
     }
 
-    private static func path(of name: String) -> String {
+    package static func path(of name: String) -> String {
         name.hasPrefix(BuiltinPath.prefix) ? name : BuiltinPath.prefix + name
     }
 }

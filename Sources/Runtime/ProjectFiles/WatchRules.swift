@@ -195,7 +195,9 @@ package enum WatchRules {
                 }
         }
         let needs = mismatches.filter { $0.code == .unmetNeed || $0.code == .lateEscalation }.map { $0.moved(to: path) }
-        return settled.diagnostics + self.firstError(of: mismatches, in: path) + needs
+        let superseded = file.diagnostics.filter { $0.code == .supersededCopy }.map { $0.moved(to: path) }
+        return settled.diagnostics + self.firstError(of: mismatches, in: path) + needs + superseded
+            + [Diagnostic.ignoredThreshold(of: settled.plan, at: path.span)].compactMap { $0 }
     }
 
     private static func firstError(of diagnostics: [Diagnostic], in path: Spanned<String>) -> [Diagnostic] {

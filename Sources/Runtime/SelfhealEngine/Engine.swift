@@ -415,9 +415,11 @@ package final class Engine: Sendable {
         #else
         let log = log.notifying(notices).holding(in: self.holds, for: binding)
         #endif
+        let probes = self.probeRunner(for: binding)
+        let lock = FailoverLock(of: binding, runner: probes, store: self.store)
         let runners = Self.runners(
-            GuardedCommands(base: withPods, guardRails: guardRails),
-            GuardedRequests(base: requests, guardRails: guardRails),
+            GuardedCommands(base: FailoverCommands(base: withPods, lock: lock), guardRails: guardRails),
+            GuardedRequests(base: FailoverRequests(base: requests, lock: lock), guardRails: guardRails),
             after: isFresh ? nil : try await LostHistory(of: run, in: self.store, receipts: commands)
         )
         self.outbox.start()
@@ -428,7 +430,7 @@ package final class Engine: Sendable {
             log: log,
             commands: runners.commands,
             requests: runners.requests,
-            probes: self.probeRunner,
+            probes: probes,
             messenger: self.outbox,
             observer: ThawObserver(base: observer, engine: self),
             clock: self.clock,

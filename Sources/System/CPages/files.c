@@ -311,18 +311,6 @@ static const cpages_file files[] = {
 {"runbooks/certificate_expiry.yaml", (const unsigned char[]){
 #embed "../../../runbooks/certificate_expiry.yaml" suffix(,)
 0}},
-{"runbooks/cluster_failback.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/cluster_failback.test.yaml" suffix(,)
-0}},
-{"runbooks/cluster_failback.yaml", (const unsigned char[]){
-#embed "../../../runbooks/cluster_failback.yaml" suffix(,)
-0}},
-{"runbooks/cluster_failover.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/cluster_failover.test.yaml" suffix(,)
-0}},
-{"runbooks/cluster_failover.yaml", (const unsigned char[]){
-#embed "../../../runbooks/cluster_failover.yaml" suffix(,)
-0}},
 {"runbooks/consumer_lag.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/consumer_lag.test.yaml" suffix(,)
 0}},
@@ -448,6 +436,18 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/scale_statefulset.yaml", (const unsigned char[]){
 #embed "../../../runbooks/scale_statefulset.yaml" suffix(,)
+0}},
+{"runbooks/site_failback.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/site_failback.test.yaml" suffix(,)
+0}},
+{"runbooks/site_failback.yaml", (const unsigned char[]){
+#embed "../../../runbooks/site_failback.yaml" suffix(,)
+0}},
+{"runbooks/site_failover.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/site_failover.test.yaml" suffix(,)
+0}},
+{"runbooks/site_failover.yaml", (const unsigned char[]){
+#embed "../../../runbooks/site_failover.yaml" suffix(,)
 0}},
 {"runbooks/under_replicated_partitions.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/under_replicated_partitions.test.yaml" suffix(,)

@@ -303,6 +303,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0593.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0594.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0595.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0596.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0600.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0601.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0602.md" suffix(, 0,)

@@ -36,6 +36,8 @@ package struct LiveProbeRunner: ProbeRunner {
     let observationTimeout: Milliseconds
     /// The values behind the references in monitors, endpoints and probe steps.
     let secrets: ConfiguredSecrets
+    /// The inputs of the `failover` and `takeover` probes, which only runs have.
+    package var failover: FailoverContext?
     /// The number of bytes kept of a command's stream or a response's body.
     private(set) var outputLimit = OutputLimit.standard
 

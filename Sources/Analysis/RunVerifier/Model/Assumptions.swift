@@ -21,6 +21,8 @@ package struct Assumptions: Hashable, Sendable {
     package var begin: [String: [InitialState]] = [:]
     /// The possible command outputs and response bodies, besides empty ones and those that the runbook compares with.
     package var prints: [String] = []
+    /// The called runbooks that count as one command each.
+    package private(set) var summarized: [String] = []
     package var kafka = KafkaAssumptions()
     /// The values that the user chose, as `parameters.NAME` and `settings.NAME`, even if they equal the defaults.
     package var givenValues: Set<String> = []
@@ -44,6 +46,7 @@ package struct Assumptions: Hashable, Sendable {
         self.approvals = written?.approvals.map { Set($0) } ?? self.approvals
         self.begin = written?.begin ?? self.begin
         self.prints = written?.prints ?? self.prints
+        self.summarized = written?.summarized ?? []
     }
 
     /// The limits in the bit layout of ``FaultBudget``.

@@ -27,7 +27,10 @@ extension OracleReadings {
             results = Array(self.distinct(varied, in: fields).prefix(Oracle.combinationLimit + 1))
         }
         return self.distinct(results, in: fields).map { result in
-            let shown = fields.filter(\.isScriptable).map { "\($0.name) \(result[$0.name]?.text ?? "unknown")" }
+            let shown = fields.filter(\.isScriptable).map { field in
+                result[field.name] == .strings([])
+                    ? "no \(field.name)" : "\(field.name) \(result[field.name]?.text ?? "unknown")"
+            }
             return (result["problem"]?.text ?? (shown.isEmpty ? "answers" : shown.joined(separator: " and ")), result)
         }
     }
@@ -56,6 +59,6 @@ extension ProbeField {
     }
 
     fileprivate var isVaried: Bool {
-        self.isNumber || self.type == .bool || !self.words.isEmpty
+        self.isNumber || self.type == .bool || self.type == .list(.string) || !self.words.isEmpty
     }
 }

@@ -134,7 +134,10 @@ struct Applicability {
         case .everyPathNotifies(_, let unless?), .everyPathPasses(_, let unless?):
             return self.exploration.outcomes.isSubset(of: [unless, .cancelled])
                 ? .vacuous(reason: "every path ends as \(unless.rawValue)") : .holds
-        case .neverTogether, .before, .everyPathNotifies, .everyPathPasses, .everyPathEndsWithin, .possible:
+        case .everyChange(let after, let until):
+            return self.steps { $0.effect.isMutating && !(after + until).contains($0.step) } == nil
+                ? .vacuous(reason: "no path changes anything") : .holds
+        case .exclusive, .neverTogether, .before, .everyPathNotifies, .everyPathPasses, .everyPathEndsWithin, .possible:
             return .holds
         }
     }

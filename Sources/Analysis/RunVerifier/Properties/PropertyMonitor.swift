@@ -42,6 +42,7 @@ struct PropertyMonitor: Hashable, Sendable {
     /// The successes that count only within the current iteration of a loop.
     private var successes: [Success] = []
     private var channels: UInt64 = 0
+    private var periods = PeriodRules.State()
     /// Whether a notification was sent since the last step that probed or acted.
     private var isNotifiedSinceWork = false
     /// The iterations in which an approval was granted.
@@ -62,6 +63,9 @@ struct PropertyMonitor: Hashable, Sendable {
     func mix(into fingerprint: inout StateFingerprint, _ live: PlanRelevance.Live, _ rules: PropertyRules) {
         fingerprint.mix(self.succeeded & rules.bitsThatMatter(live))
         fingerprint.mix(self.channels)
+        for index in self.periods where live.canAct {
+            fingerprint.mix(UInt64(index))
+        }
         let isGranted = !self.grants.isEmpty && rules.canEndangerData(live)
         let flags: UInt64 = (self.isNotifiedSinceWork ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
         fingerprint.mix(flags | (isGranted && self.isRefused ? 8 : 0))
@@ -228,6 +232,7 @@ struct PropertyMonitor: Hashable, Sendable {
             return
         }
         self.succeeded |= role.bit
+        rules.periods.succeed(step, in: &self.periods)
         for order in rules.loops where order.first == step {
             self.successes.append(Success(step: order.first, iteration: key.iteration(of: order.loop)))
         }
@@ -284,9 +289,12 @@ struct PropertyMonitor: Hashable, Sendable {
                     findings.append(Finding(property: .own(index), text: "'\(other)' was \(how)"))
                 }
             case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
-                .everyPathPasses, .afterInDoubt, .possible:
+                .everyPathPasses, .afterInDoubt, .possible, .exclusive, .everyChange:
                 break
             }
+        }
+        if act.effectClass.isMutating {
+            findings += rules.periods.change(by: steps, in: &self.periods)
         }
         let owner = rules.places.owner(ofCleanup: act.step)
         if act.effectClass.endangersData, !self.grants.contains(where: (owner ?? act.step).undone.hasPrefix) {
@@ -321,7 +329,7 @@ struct PropertyMonitor: Hashable, Sendable {
                     findings.append(Finding(property: .own(index), text: text))
                 }
             case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
-                .everyPathPasses, .afterInDoubt, .possible, .neverTogether:
+                .everyPathPasses, .afterInDoubt, .possible, .neverTogether, .exclusive, .everyChange:
                 break
             }
         }

@@ -77,6 +77,7 @@ final class PropertyRules: Sendable {
     /// Each iteration must satisfy it separately.
     let loops: [(first: StepName, then: StepName, loop: StepName)]
     let places: StepLocations
+    let periods: PeriodRules
     private let roles: [StepName: Role]
     /// The states that may send the same command, by step.
     private let sameCommandStates: [StepName: [StateID]]
@@ -90,6 +91,7 @@ final class PropertyRules: Sendable {
         self.places = StepLocations(walked)
         let plan = self.places.plan
         self.plan = plan
+        self.periods = PeriodRules(plan.properties)
         let acts = plan.states.filter { $0.state.action.acting != nil }
         self.dangerous = acts.filter { $0.state.action.acting?.effect.endangersData ?? false }.map(\.id)
         self.sameCommandStates = Dictionary(
@@ -141,7 +143,7 @@ final class PropertyRules: Sendable {
                 if !channels.contains(channel) {
                     channels.append(channel)
                 }
-            case .atMost, .everyPathEndsWithin, .possible, .neverTogether: break
+            case .atMost, .everyPathEndsWithin, .possible, .neverTogether, .exclusive, .everyChange: break
             }
         }
         self.channels = channels

@@ -32,6 +32,7 @@ struct PropertySubjects {
         case .own(let index):
             switch plan.properties[index] {
             case .possible: break
+            case .everyChange: states = steps { $0.isMutating }
             case .atMost: states = steps { $0.takesDown }
             default:
                 isAboutEveryPath = true

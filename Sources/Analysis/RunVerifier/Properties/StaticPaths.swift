@@ -28,7 +28,8 @@ struct StaticPaths {
     private(set) var openConditions: Set<Int> = []
     private(set) var openConditionsWithMoreNodes: Set<Int> = []
     private let plan: Plan
-    private let binding: RunBinding
+    /// `nil` if the nodes are unknown.
+    private let binding: RunBinding?
     private let assumptions: Assumptions
     private let known: Set<String>?
     /// Variables with more than one `set`, whose value depends on the path.
@@ -39,9 +40,18 @@ struct StaticPaths {
     ///
     /// If `known` is `nil`, the arguments of calls and the Kafka mode are unknown too.
     init(_ plan: Plan, _ verification: Verification, knowing known: Set<String>?) {
+        self.init(plan, verification.binding, verification.assumptions, knowing: known)
+    }
+
+    /// Walks the plan with only the arguments of its calls known.
+    init(_ plan: Plan) {
+        self.init(plan, nil, Assumptions(), knowing: [])
+    }
+
+    private init(_ plan: Plan, _ binding: RunBinding?, _ assumptions: Assumptions, knowing known: Set<String>?) {
         self.plan = plan
-        self.binding = verification.binding
-        self.assumptions = verification.assumptions
+        self.binding = binding
+        self.assumptions = assumptions
         self.known = known
         var assigned: Set<String> = []
         for case .set(let values) in plan.states.map(\.state.action) {
@@ -49,14 +59,14 @@ struct StaticPaths {
         }
         let parameters = plan.parameters.map { parameter in
             let value =
-                known?.contains("parameters.\(parameter.name)") == true ? self.binding.parameters[parameter.name] : nil
+                known?.contains("parameters.\(parameter.name)") == true ? binding?.parameters[parameter.name] : nil
             return CELRecord.Field(
                 parameter.name,
                 parameter.kind.holdsNodes ? Self.unknown : value?.value ?? Self.unknown
             )
         }
         // A parameter may name a node that only the real cluster has.
-        let named = self.binding.parameters.values.map(\.text).filter { self.binding.inventory[NodeName($0)] == nil }
+        let named = binding?.parameters.values.map(\.text).filter { binding?.inventory[NodeName($0)] == nil } ?? []
         for extraNames in [[], named + (1...Self.extraNodes).map { "extra-\($0)" }] {
             self.extraNames = extraNames
             var scope = self.scope(parameters, plan.settings, plan.selections)
@@ -199,7 +209,8 @@ struct StaticPaths {
 
     /// The nodes of a selection by role; `nil` for other selections, and for a quorum that depends on an unknown mode.
     private func nodes(of selection: Selection) -> [CELValue]? {
-        guard let role = selection.role, selection.nodes == nil, selection.datacenter == nil,
+        guard let inventory = self.binding?.inventory, let role = selection.role, selection.nodes == nil,
+            selection.datacenter == nil,
             selection.cluster == nil, selection.labels == nil
         else {
             return nil
@@ -209,8 +220,8 @@ struct StaticPaths {
         guard self.known != nil || !dependsOnMode else {
             return nil
         }
-        let nodes = self.binding.inventory.nodes.filter {
-            $0.roles.contains(role) && $0.cluster == self.binding.inventory.home
+        let nodes = inventory.nodes.filter {
+            $0.roles.contains(role) && $0.cluster == inventory.home
         }
         let extra = dependsOnMode && nodes.isEmpty ? [] : self.extraNames
         return nodes.map { Self.node($0.name.text, $0.roles, self.assumptions.isConfigured ? $0.labels : nil) }

@@ -105,6 +105,8 @@ struct Vacuity {
         }
         switch self.plan.properties[index] {
         case .before(_, let then): return self.plan.holds(in: state) { $0.step == then }
+        case .exclusive(let periods): return self.plan.holds(in: state) { periods.flatMap(\.from).contains($0.step) }
+        case .everyChange: return self.plan.holds(in: state, self.changes)
         case .everyPathNotifies(let channel, let unless) where self.plan.reportTo?.contains(channel) ?? false:
             guard case .finish(.notNeeded, _) = state.action else {
                 return false
@@ -131,6 +133,8 @@ struct Vacuity {
         }
         switch self.plan.properties[index] {
         case .before(let step, _), .everyPathPasses(let step, _), .afterInDoubt(_, let step): return step == state.step
+        case .exclusive(let periods): return periods.flatMap(\.until).contains(state.step)
+        case .everyChange(let after, _): return after.contains(state.step)
         case .everyPathNotifies(let channel, _):
             return if case .notify(let action) = state.action { action.channels.contains(channel) } else { false }
         default: return false
@@ -195,7 +199,8 @@ extension PlanProperty {
         case .neverStep(let step, _), .neverInTruth(let step, _), .before(_, let step), .afterInDoubt(let step, _):
             [step]
         case .neverTogether(let steps): steps
-        case .atMost, .everyPathNotifies, .everyPathEndsWithin, .everyPathPasses, .possible: []
+        case .exclusive(let periods): periods.flatMap(\.from)
+        case .everyChange, .atMost, .everyPathNotifies, .everyPathEndsWithin, .everyPathPasses, .possible: []
         }
     }
 }

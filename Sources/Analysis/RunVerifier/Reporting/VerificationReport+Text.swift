@@ -98,6 +98,10 @@ extension VerificationReport {
                     + (self.quorums.isEmpty ? "ZooKeeper members or brokers" : "quorum members or brokers")
             )
         }
+        if !assumed.summarized.isEmpty {
+            let names = assumed.summarized.joined(separator: ", ")
+            lines.append("summaries \(names): each call counts as one command, and their own steps are not checked")
+        }
         lines += self.untried.map { "untried   \($0)" }
         for (index, gap) in self.gaps.enumerated() {
             lines.append("unchecked \(gap.reason)")
@@ -192,6 +196,7 @@ extension VerificationReport {
                     JSONMember("kafka_mode", self.assumptions.kafka.mode.map { .string($0.rawValue) } ?? .null),
                     JSONMember("min_insync_replicas", .int(Int64(self.assumptions.kafka.minInSyncReplicas))),
                     JSONMember("values", .array(self.values.map { .string($0) })),
+                    JSONMember("summarized", .array(self.assumptions.summarized.map { .string($0) })),
                     JSONMember("quorums", .array(self.quorums.map { .string($0) })),
                     JSONMember("prints", .array(self.assumptions.prints.map { .string($0) })),
                     JSONMember(

@@ -197,7 +197,7 @@ package struct VerificationReport: Sendable {
             }
             return exploration.isComplete ? .violated(reason: "no path ends as \(outcome.rawValue)", nil) : .open
         case .neverStep, .neverInTruth, .neverTogether, .before, .atMost, .everyPathNotifies, .everyPathPasses,
-            .afterInDoubt:
+            .afterInDoubt, .exclusive, .everyChange:
             if let mistake = vacuity.mistake(in: property) {
                 return .violated(reason: mistake, nil)
             }
@@ -324,6 +324,16 @@ extension PlanProperty {
             "every path passes '\(step)'\(unless.map { " unless \($0.rawValue)" } ?? "")"
         case .afterInDoubt(let step, let remedy): "after '\(step)' is in doubt, '\(remedy)' runs first"
         case .possible(let outcome): "the run can end as \(outcome.rawValue)"
+        case .exclusive(let periods): "never at the same time: \(periods.map(\.name).joined(separator: "; "))"
+        case .everyChange(let after, []): "nothing changes before \(after.alternatives) has succeeded"
+        case .everyChange(let after, let until):
+            "every change is sent between \(after.alternatives) and \(until.alternatives)"
         }
+    }
+}
+
+extension [StepName] {
+    var alternatives: String {
+        self.map { "'\($0)'" }.joined(separator: " or ")
     }
 }

@@ -131,6 +131,28 @@ package final class LabClient {
         return records.filter { $0.offset >= offset }
     }
 
+    /// Returns the offset of the next record.
+    package func end(of topic: String, _ partition: Int32) throws(Failure) -> Int64 {
+        var request = KafkaBytes()
+        request.add(Int32(-1))
+        request.add(topic, partition)
+        request.add(Int64(-1))
+        var answer = try self.send(2, 1, request, to: self.leader(topic, partition))
+        try Self.check(answer.partitionError(), "find the end of \(topic)-\(partition)")
+        answer.skip(8)
+        return answer.number(Int64.self)
+    }
+
+    /// Returns all records of a partition.
+    package func records(of topic: String, _ partition: Int32 = 0) throws(Failure) -> [StoredRecord] {
+        var all: [StoredRecord] = []
+        while case let records = try self.fetch(topic, partition, from: (all.last?.offset ?? -1) + 1), !records.isEmpty
+        {
+            all += records
+        }
+        return all
+    }
+
     // MARK: Groups
 
     package func groups() throws(Failure) -> [String] {

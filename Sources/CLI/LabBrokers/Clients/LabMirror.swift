@@ -14,6 +14,8 @@ package final class LabMirror {
     private static let syncLimit = 4_096
     /// The most fetches from one partition in one pass.
     private static let fetchLimit = 100
+    /// A larger record fails the task of its topic, as one above the producer's `max.request.size` does.
+    package static let recordLimit = 100_000
 
     private let source: LabClient
     private let target: LabClient
@@ -25,6 +27,15 @@ package final class LabMirror {
     /// The source offset in the last checkpoint and its translation, by the checkpoint's key.
     private var checkpoints: [[UInt8]: [Int64]] = [:]
 
+    /// The first offset to copy, for the partitions that have one in the topic of Connect's source offsets.
+    private var starts: [Partition: Int64] = [:]
+    /// The topics that are not copied until the mirror is started again.
+    private var failedTopics: Set<String> = []
+    private var lastCheckpoint: Int64?
+    /// The milliseconds between checkpoints, and before the first one.
+    package var checkpointInterval: Int64 = 0
+
+    private var statusTopic: String { "mm2-status.\(self.sourceAlias).internal" }
     private var syncTopic: String { "mm2-offset-syncs.\(self.targetAlias).internal" }
     private var checkpointTopic: String { "\(self.sourceAlias).checkpoints.internal" }
 
@@ -46,16 +57,22 @@ package final class LabMirror {
         try self.heartbeat(on: self.source, key: [self.targetAlias, self.sourceAlias], now)
         try self.source.ensureTopic(self.syncTopic)
         try self.target.ensureTopic(self.checkpointTopic)
-        if self.syncs == nil { try self.loadSyncs() }
+        if self.syncs == nil { try self.start(now) }
         let topics = self.source.leaders.keys.sorted().filter { topic in
             !topic.hasSuffix(".internal") && !topic.hasSuffix("heartbeats") && !topic.hasPrefix("\(self.targetAlias).")
         }
-        // Heartbeats come last, so every record that is older than a copied heartbeat has been copied too.
-        for topic in topics + ["heartbeats"] {
+        // Each topic has its own task, so heartbeats say nothing about the others.
+        for topic in ["heartbeats"] + topics {
             let indices = self.source.leaders[topic]?.keys.sorted() ?? []
             try self.target.ensureTopic(self.nameOnTarget(topic), partitions: indices.count)
-            for index in indices { try self.copy(Partition(topic: topic, index: index)) }
+            for index in indices where !self.failedTopics.contains(topic) {
+                try self.copy(Partition(topic: topic, index: index))
+            }
         }
+        guard now - (self.lastCheckpoint ?? now) >= self.checkpointInterval || self.checkpointInterval == 0 else {
+            return
+        }
+        self.lastCheckpoint = now
         for group in try self.source.groups() { try self.checkpoint(group, now) }
     }
 
@@ -73,18 +90,35 @@ package final class LabMirror {
         try cluster.produce([StoredRecord(time: now, key: key.bytes, value: value.bytes)], to: "heartbeats")
     }
 
-    private func loadSyncs() throws(LabClient.Failure) {
-        var syncs: [Partition: [(source: Int64, target: Int64)]] = [:]
-        var offset: Int64 = 0
-        while case let records = try self.source.fetch(self.syncTopic, from: offset), let last = records.last {
-            for record in records {
-                var fields = KafkaRequestReader(record.key + record.value, isFlexible: false)
-                let partition = Partition(topic: fields.text() ?? "", index: fields.number(Int32.self))
-                syncs[partition, default: []].append((fields.number(Int64.self), fields.number(Int64.self)))
+    private func start(_ now: Int64) throws(LabClient.Failure) {
+        let offsetTopic = "mm2-offsets.\(self.sourceAlias).internal"
+        for index in self.target.leaders[offsetTopic]?.keys.sorted() ?? [] {
+            for record in try self.target.records(of: offsetTopic, index) {
+                // ["MirrorSourceConnector",{"cluster":"east","partition":0,"topic":"orders"}] and {"offset":41}
+                let words = String(decoding: record.key + record.value, as: UTF8.self).split { "[]{}:,\"".contains($0) }
+                guard words.count == 9, let partition = Int32(words[4]), let offset = Int64(words[8]) else { continue }
+                self.starts[Partition(topic: String(words[6]), index: partition)] = offset + 1
             }
-            offset = last.offset + 1
         }
-        self.syncs = syncs
+        var syncs: [Partition: [(source: Int64, target: Int64)]] = [:]
+        for record in try self.source.records(of: self.syncTopic) {
+            var fields = KafkaRequestReader(record.key + record.value, isFlexible: false)
+            let partition = Partition(topic: fields.text() ?? "", index: fields.number(Int32.self))
+            syncs[partition, default: []].append((fields.number(Int64.self), fields.number(Int64.self)))
+        }
+        try self.report("RUNNING")
+        (self.syncs, self.lastCheckpoint) = (syncs, now)
+    }
+
+    private func report(_ state: String) throws(LabClient.Failure) {
+        let status = #"{"state":"\#(state)"\#(state == "FAILED" ? #","trace":"RecordTooLargeException""# : "")}"#
+        let record = StoredRecord(
+            time: LabClient.now,
+            key: Array("status-task-MirrorSourceConnector-0".utf8),
+            value: Array(status.utf8)
+        )
+        try self.target.ensureTopic(self.statusTopic)
+        try self.target.produce([record], to: self.statusTopic)
     }
 
     private func copy(_ partition: Partition) throws(LabClient.Failure) {
@@ -93,9 +127,13 @@ package final class LabMirror {
             let records = try self.source.fetch(
                 partition.topic,
                 partition.index,
-                from: (history.last?.source ?? -1) + 1
+                from: max((history.last?.source ?? -1) + 1, self.starts[partition] ?? 0)
             )
             guard let first = records.first, let last = records.last else { return }
+            guard records.allSatisfy({ $0.key.count + $0.value.count <= Self.recordLimit }) else {
+                self.failedTopics.insert(partition.topic)
+                return try self.report("FAILED")
+            }
             let base = try self.target.produce(records, to: self.nameOnTarget(partition.topic), partition.index)
             let added = [
                 (source: first.offset, target: base), (source: last.offset, target: base + Int64(records.count) - 1),

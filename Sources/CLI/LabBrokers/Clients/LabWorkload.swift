@@ -50,21 +50,36 @@ package final class LabWorkload {
     }
 
     /// Writes the next number, which is never sent again, and logs it if it is acknowledged.
-    package func produce() throws(LabClient.Failure) {
+    ///
+    /// The record's key has `padding` bytes.
+    package func produce(padding: Int = 0) throws(LabClient.Failure) {
         let client = try self.connect()
         self.number += 1
         let partition = Int32(self.number % (client.leaders[self.topic]?.count ?? 1))
         let value = "\(self.number)"
-        try client.produce([StoredRecord(time: LabClient.now, value: Array(value.utf8))], to: self.topic, partition)
+        let record = StoredRecord(
+            time: LabClient.now,
+            key: Array(repeating: 0, count: padding),
+            value: Array(value.utf8)
+        )
+        try client.produce([record], to: self.topic, partition)
         try self.write([value], client)
     }
 
-    /// Reads the topic and its mirrored copies from the group's committed offsets, logs the records, and commits.
-    package func consume(as group: String) throws(LabClient.Failure) {
+    /// Reads from the group's committed offsets, logs the records, and commits.
+    ///
+    /// With `byName` it does not read the topic's mirrored copies. With `fromEnd` it begins at the end of a partition
+    /// in which the group has no offset.
+    package func consume(as group: String, byName: Bool = false, fromEnd: Bool = false) throws(LabClient.Failure) {
         let client = try self.connect()
         let committed = try client.committed(by: group)
-        for (topic, partitions) in client.leaders where topic == self.topic || topic.hasSuffix(".\(self.topic)") {
+        for (topic, partitions) in client.leaders
+        where topic == self.topic || !byName && topic.hasSuffix(".\(self.topic)") {
             for index in partitions.keys.sorted() {
+                if fromEnd, committed[topic]?[index] == nil {
+                    try client.commit(client.end(of: topic, index), of: topic, index, for: group)
+                    continue
+                }
                 let records = try client.fetch(topic, index, from: committed[topic]?[index] ?? 0)
                 guard let last = records.last else { continue }
                 try self.write(records.map { String(decoding: $0.value, as: UTF8.self) }, client)

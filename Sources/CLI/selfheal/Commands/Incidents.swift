@@ -11,6 +11,7 @@ import RunbookLanguage
 import RunbookSource
 import RunbookTesting
 import RunbookYAML
+import SelfhealConfiguration
 
 struct Incidents: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -54,7 +55,11 @@ struct Incidents: ParsableCommand {
     }
 
     /// Returns the path of a guarded runbook, which is the built-in one unless the user has a copy.
-    private func guardedPath(_ runbook: String) -> String {
+    private func guardedPath(_ name: String) -> String {
+        // The incidents are simulated with a site's own failover programs.
+        let runbook =
+            self.runbookFolder == nil && name == FailoverNames.failover.current
+            ? FailoverNames.failover.withSitePrograms : name
         let path = "\(self.runbookFolder ?? "runbooks")/\(runbook).yaml"
         return self.runbookFolder != nil || TextFile.exists(path) ? path : BuiltinPath.prefix + runbook
     }

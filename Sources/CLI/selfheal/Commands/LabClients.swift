@@ -24,12 +24,16 @@ struct LabMirrorCommand: ParsableCommand {
     @Option(help: "The milliseconds between passes.")
     var interval: UInt16 = 1_000
 
+    @Option(help: "The milliseconds between checkpoints, and before the first one.")
+    var checkpointInterval: UInt16 = 0
+
     func run() throws {
         let mirror = LabMirror(
             source: try Self.cluster(self.source, option: "--source"),
             target: try Self.cluster(self.target, option: "--target"),
             keepsNames: self.identity
         )
+        mirror.checkpointInterval = Int64(self.checkpointInterval)
         LabWorkload.loop(everyMilliseconds: Int(self.interval), report: report) {
             try mirror.copy()
         }
@@ -75,8 +79,11 @@ struct LabProduce: ParsableCommand {
 
     @OptionGroup var options: LabWorkloadOptions
 
+    @Flag(help: "Write records that are too large for the lab's mirror.")
+    var oversized = false
+
     func run() throws {
-        try self.options.run { try $0.produce() }
+        try self.options.run { try $0.produce(padding: self.oversized ? LabMirror.recordLimit : 0) }
     }
 }
 
@@ -93,8 +100,14 @@ struct LabConsume: ParsableCommand {
     @Option(help: "The consumer group.")
     var group = "billing"
 
+    @Flag(help: "Read only the topic itself, as a subscription without a pattern does.")
+    var byName = false
+
+    @Flag(help: "Begin at the end of a partition without an offset, as Kafka's consumer does by default.")
+    var fromEnd = false
+
     func run() throws {
-        try self.options.run { try $0.consume(as: self.group) }
+        try self.options.run { try $0.consume(as: self.group, byName: self.byName, fromEnd: self.fromEnd) }
     }
 }
 

@@ -22,7 +22,8 @@ struct LibraryList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List the built-in runbooks.",
-        discussion: "The daemon can watch a runbook that has triggers. The others are started manually."
+        discussion:
+            "The daemon can watch a runbook that has triggers. The others are started manually. Superseded runbooks come last, and keep working."
     )
 
     @Option(help: "The output format.")
@@ -33,15 +34,20 @@ struct LibraryList: ParsableCommand {
         switch self.format {
         case .text:
             let width = entries.map(\.name.count).max() ?? 0
-            let rows = entries.map { ($0.name, $0.hasTriggers ? "yes     " : "no      ", $0.title) }
-            for (name, triggers, title) in [("NAME", "TRIGGERS", "TITLE")] + rows {
-                Terminal.output("\(name)\(String(repeating: " ", count: width - name.count))  \(triggers)  \(title)")
+            func row(_ name: String, _ rest: String) {
+                Terminal.output("\(name)\(String(repeating: " ", count: width - name.count))  \(rest)")
+            }
+            row("NAME", "TRIGGERS  TITLE")
+            for entry in entries.filter({ $0.successor == nil }) + entries.filter({ $0.successor != nil }) {
+                let mark = entry.successor.map { "(superseded by \($0)) " } ?? ""
+                row(entry.name, "\(entry.hasTriggers ? "yes     " : "no      ")  \(mark)\(entry.title)")
             }
         case .json:
             let objects = entries.map { entry in
                 JSON.object([
                     JSONMember("name", .string(entry.name)), JSONMember("title", .string(entry.title)),
                     JSONMember("has_triggers", .bool(entry.hasTriggers)),
+                    JSONMember("superseded_by", entry.successor.map { .string($0) } ?? .null),
                 ])
             }
             Terminal.output(JSON.array(objects).prettyText)
@@ -61,7 +67,10 @@ struct LibraryShow: ParsableCommand {
 
     func run() throws {
         do {
-            Terminal.write(try RunbookLibrary.bytes(of: self.name), to: STDOUT_FILENO)
+            Terminal.write(
+                try RunbookLibrary.bytes(of: LocalSite.path(RunbookLibrary.path(of: self.name))),
+                to: STDOUT_FILENO
+            )
         } catch {
             throw error.report(about: self.name)
         }
@@ -94,7 +103,8 @@ struct LibraryCopy: ParsableCommand {
 
     func run() throws {
         do {
-            for file in try RunbookLibrary.copy(self.name, to: self.directory) {
+            for file in try RunbookLibrary.copy(LocalSite.path(RunbookLibrary.path(of: self.name)), to: self.directory)
+            {
                 if file.isNew {
                     Terminal.output(file.path)
                 } else {

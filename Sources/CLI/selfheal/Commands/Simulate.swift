@@ -93,12 +93,14 @@ struct Simulate: AsyncParsableCommand {
 
     func run() async throws {
         let given = try self.givenParameters()
-        let plan = try SettingValues.settle(RunbookFile.loadOrExit(self.file), self.settings)
+        let file = RunbookFile.load(self.file)
+        _ = try file.planOrExit()
         let document = try self.readScenario()
         let renderer = DiagnosticRenderer(files: [document.file], usesColour: Terminal.usesColour(on: STDERR_FILENO))
         guard var scenario = self.scenario(in: document, renderer) else {
             throw ExitCode.negativeResult
         }
+        let plan = try SettingValues.settle(file.variant(for: [scenario]).planOrExit(), self.settings)
         scenario.escalation = try self.escalation.load()
         // '--setting' overrides the scenario.
         scenario.settings.removeAll { setting in self.settings.contains { $0.hasPrefix("\(setting.name)=") } }

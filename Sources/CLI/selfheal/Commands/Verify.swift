@@ -115,14 +115,14 @@ struct Verify: ParsableCommand {
     private static let printLimit = 8
 
     func run() throws {
-        var written = try RunbookFile.loadOrExit(self.file, self.format)
         let configuration = try self.configuration()
-        let source = written.source
+        var written = try RunbookFile.loadOrExit(self.file, self.format, asIn: configuration)
         if let configuration {
-            written = RunbookFile.load(self.file).variant(for: configuration).plan ?? written
             written = try PreparedRun.settle(written, by: configuration)
         }
-        let plan = try SettingValues.settle(written, self.settings)
+        let settled = try SettingValues.settle(written, self.settings)
+        // A plan that cannot be summarized is refused below.
+        let plan = (try? settled.summarizingCalls()) ?? settled
         let (kafka, counts) = (try self.kafka(), try self.counts(plan))
         let values = try self.values(for: plan, counts: counts, in: configuration?.inventory(for: plan))
         let inventory =
@@ -130,7 +130,7 @@ struct Verify: ParsableCommand {
                 SyntheticInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory(for: plan))
             }
             ?? SyntheticInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka)
-        var assumptions = try self.assumptions(plan, nodes: inventory.nodes.map(\.name.text))
+        var assumptions = try self.assumptions(settled, nodes: inventory.nodes.map(\.name.text))
         assumptions.kafka = kafka
         assumptions.isConfigured = configuration != nil
         assumptions.givenValues = self.givenValues(plan)
@@ -146,7 +146,9 @@ struct Verify: ParsableCommand {
             Terminal.printMessage("\(error.message)\nhelp: \(error.help)")
             throw ExitCode.askedWrongly
         }
-        self.announce(plan, isReplaced: plan.source != source)
+        if self.format == .text {
+            Terminal.output("Verifying the steps of \(plan.runbook) in \(plan.source).")
+        }
         let clock = ContinuousClock()
         let began = clock.now
         let exploration = Self.explore(verification, megabytes: self.memory)
@@ -158,28 +160,6 @@ struct Verify: ParsableCommand {
         try self.draw(report, plan)
         guard report.isProved else {
             throw ExitCode.negativeResult
-        }
-    }
-
-    /// Says which steps are checked, before a search that can take long.
-    private func announce(_ plan: Plan, isReplaced: Bool) {
-        let name = plan.runbook
-        guard let variant = SelfhealConfiguration.failoverVariants[name] else {
-            if self.format == .text {
-                Terminal.output("Verifying the steps of \(name) in \(self.file).")
-            }
-            return
-        }
-        let text =
-            isReplaced
-            ? "Verifying the steps of \(variant), which this configuration runs in place of \(name). "
-                + "Their search is too large to finish, so it can find violations but proves nothing."
-            : "Verifying the steps of \(name) that run the site's programs. A site with two clusters and a "
-                + "coordinator runs the steps of \(variant) instead, unless it has edited this file. "
-                + "This result does not cover those steps."
-        switch self.format {
-        case .text: Terminal.output(text)
-        case .json: Terminal.printMessage(text)
         }
     }
 

@@ -55,7 +55,7 @@ struct PreparedRun {
             let own = configuration.inventory.clusterName
             Terminal.printMessage("the runbook does not fit cluster \(own); --cluster selects one of \(names)")
         }
-        try self.expectNone(mismatches, in: loaded)
+        try self.expectNone(loaded.diagnostics.filter { $0.code == .supersededCopy } + mismatches, in: loaded)
         return PreparedRun(binding: binding, preview: preview)
     }
 

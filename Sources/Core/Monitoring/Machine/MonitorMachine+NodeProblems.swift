@@ -105,7 +105,11 @@ extension MonitorMachine {
     private func reasonForNoRun(on nodes: [NodeName]) -> String {
         let runbooks = self.runbooks.filter { !$0.plan.triggers.isEmpty && !$0.scope.isDisjoint(with: nodes) }
         guard !runbooks.isEmpty else {
-            return "no watched runbook has a condition on \(nodes.count == 1 ? "this node" : "these nodes")"
+            let subject = nodes.count == 1 ? "this node" : "these nodes"
+            // Another monitor has the runbooks that span clusters.
+            return self.label == nil
+                ? "no watched runbook has a condition on \(subject)"
+                : "no runbook of this cluster alone has a condition on \(subject); 'selfheal why' shows whether a failover has"
         }
         if let blind = runbooks.first(where: { !$0.silences.isEmpty }),
             nodes.contains(where: { self.health(of: $0) == .unknown })

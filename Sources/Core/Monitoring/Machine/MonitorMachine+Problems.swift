@@ -159,7 +159,9 @@ extension MonitorMachine {
                 name,
                 .critical,
                 "\(unseen) of \(all) nodes are unreachable. Selfheal's own network connection may be the cause, so "
-                    + "no run starts until more nodes respond."
+                    + (self.label == nil
+                        ? "no run starts until more nodes respond."
+                        : "no run of this cluster alone starts until more nodes respond. A watched failover can still start.")
             )
         } else if !isSuspect, isOpen, self.hasProbedAllNodes {
             let message = "More than half of the nodes are reachable again."

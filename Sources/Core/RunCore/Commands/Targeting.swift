@@ -174,6 +174,9 @@ extension WaitAction {
     ///
     /// A command gets longer, because Kafka's tools need several seconds to start a JVM and log in.
     var probeTimeout: Milliseconds {
+        guard !self.probe.descriptor.readsClusters else {
+            return .minutes(1)
+        }
         let limit: Milliseconds = if case .ssh = self.probe { .seconds(30) } else { .seconds(5) }
         return min(max(self.every, .seconds(1)), limit)
     }

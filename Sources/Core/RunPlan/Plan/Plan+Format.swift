@@ -13,7 +13,17 @@ extension Plan {
     private var headerNeedsSecondFormat: Bool {
         self.description != nil || self.parameters.contains(where: \.kind.needsSecondFormat)
             || self.allSelections.contains { $0.labels != nil } || self.hasComputedLocks
-            || self.triggers.contains { $0.computedHoldsFor != nil }
+            || self.triggers.contains { $0.computedHoldsFor != nil } || self.assumptions?.summarized != nil
+            || self.properties.contains(where: \.needsSecondFormat)
+    }
+}
+
+extension PlanProperty {
+    fileprivate var needsSecondFormat: Bool {
+        switch self {
+        case .exclusive, .everyChange: true
+        default: false
+        }
     }
 }
 

@@ -23,6 +23,8 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
     package var prints: [String]?
     /// The roles whose nodes form a quorum, besides the built-in and the configured ones.
     package var quorums: [String]?
+    /// The called runbooks that the verifier treats as one command each.
+    package var summarized: [String]?
 
     package init() {}
 
@@ -36,5 +38,6 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
         case begin = "begin"
         case prints = "prints"
         case quorums = "quorums"
+        case summarized = "summarized"
     }
 }

@@ -25,6 +25,34 @@ package enum PlanProperty: Hashable, Sendable, Codable {
     /// Once an action of the step is in doubt, nothing else is done until the remedy has succeeded.
     case afterInDoubt(step: StepName, remedy: StepName)
     case possible(ends: RunOutcome)
+    /// No period begins while another one lasts.
+    case exclusive(periods: [Period])
+    /// Every change is sent after one of the steps in `after` has succeeded, and before one in `until` is sent.
+    case everyChange(after: [StepName], until: [StepName])
+
+    /// A time in which something may be true, such as that a cluster accepts writes.
+    ///
+    /// It begins when a step of `from` sends a change, and ends only when a step of `until` has succeeded.
+    package struct Period: Hashable, Sendable, Codable {
+        package var name: String
+        package var isInitial: Bool
+        package var from: [StepName]
+        package var until: [StepName]
+
+        package init(name: String, isInitial: Bool, from: [StepName], until: [StepName]) {
+            self.name = name
+            self.isInitial = isInitial
+            self.from = from
+            self.until = until
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case name = "name"
+            case isInitial = "isInitial"
+            case from = "from"
+            case until = "until"
+        }
+    }
 
     private enum CodingKeys: String, CodingKey {
         case neverStep = "neverStep"
@@ -37,6 +65,8 @@ package enum PlanProperty: Hashable, Sendable, Codable {
         case everyPathPasses = "everyPathPasses"
         case afterInDoubt = "afterInDoubt"
         case possible = "possible"
+        case exclusive = "exclusive"
+        case everyChange = "everyChange"
     }
 
     private enum NeverStepCodingKeys: String, CodingKey {
@@ -79,4 +109,11 @@ package enum PlanProperty: Hashable, Sendable, Codable {
     }
 
     private enum PossibleCodingKeys: String, CodingKey { case ends = "ends" }
+
+    private enum ExclusiveCodingKeys: String, CodingKey { case periods = "periods" }
+
+    private enum EveryChangeCodingKeys: String, CodingKey {
+        case after = "after"
+        case until = "until"
+    }
 }

@@ -24,7 +24,18 @@ extension RunbookCompiler {
         }
         assumptions.prints = syntax.prints?.map(\.value)
         assumptions.quorums = syntax.quorums.map { self.quorums($0) }
+        assumptions.summarized = syntax.summarized.map { self.calledRunbooks($0) }
         return assumptions
+    }
+
+    private mutating func calledRunbooks(_ names: [Spanned<String>]) -> [String] {
+        let called = self.regions.flatMap(\.states).compactMap {
+            if case .call(let call) = $0.action { call.runbook } else { nil }
+        }
+        for name in names where !called.contains(name.value) {
+            self.report(.summaryOfNoCall(name.value, at: name.span, known: called))
+        }
+        return Set(names.map(\.value)).sorted()
     }
 
     /// Checks that this runbook or a called one selects each role, and that the role is not a built-in one without a quorum.

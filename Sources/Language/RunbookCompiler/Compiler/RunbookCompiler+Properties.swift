@@ -59,7 +59,26 @@ extension RunbookCompiler {
             self.checkStepExists(remedy)
             return .afterInDoubt(step: StepName(step.value), remedy: StepName(remedy.value))
         case .possible(let outcome): return .possible(ends: outcome.value)
+        case .exclusive(let periods):
+            return .exclusive(
+                periods: periods.map {
+                    PlanProperty.Period(
+                        name: $0.name,
+                        isInitial: $0.isInitial,
+                        from: self.names($0.from),
+                        until: self.names($0.until)
+                    )
+                }
+            )
+        case .everyChange(let after, let until): return .everyChange(after: self.names(after), until: self.names(until))
         }
+    }
+
+    private mutating func names(_ steps: [Spanned<String>]) -> [StepName] {
+        for step in steps {
+            self.checkStepExists(step)
+        }
+        return steps.map { StepName($0.value) }
     }
 
     /// Warns about properties of a step without actions.
@@ -71,6 +90,8 @@ extension RunbookCompiler {
                 switch property {
                 case .neverStep(let step, _, _), .afterInDoubt(let step, _): [step]
                 case .neverTogether(let steps, _): steps
+                case .exclusive(let periods): periods.flatMap(\.from)
+                case .everyChange(_, let until): until
                 case .before, .atMost, .everyPathNotifies, .everyPathEndsWithin, .everyPathPasses, .possible: []
                 }
             for step in steps where !plan.acts(in: StepName(step.value)) {

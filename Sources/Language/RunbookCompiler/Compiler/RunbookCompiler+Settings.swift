@@ -46,8 +46,10 @@ extension RunbookCompiler {
     }
 
     /// Warns about settings that no expression reads, because users expect them to have an effect.
-    mutating func warnOfUnusedSettings() {
-        for setting in self.syntax.settings where !self.settingUse.isRead(setting.name.value) {
+    mutating func warnOfUnusedSettings(_ plan: Plan) {
+        let readByProbes = plan.assessesFailover ? ProbeDescriptor.failoverSettings : []
+        for setting in self.syntax.settings
+        where !self.settingUse.isRead(setting.name.value) && !readByProbes.contains(setting.name.value) {
             self.report(.unread("setting", setting.name, Diagnostic.Code(130)))
         }
     }

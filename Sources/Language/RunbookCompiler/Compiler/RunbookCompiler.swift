@@ -195,7 +195,7 @@ package struct RunbookCompiler {
         if errors.isEmpty {
             self.warnOfUngatedDataLoss(plan)
             self.warnOfUnusedParameters()
-            self.warnOfUnusedSettings()
+            self.warnOfUnusedSettings(plan)
             self.warnOfUnusedDefinitions()
             self.warnOfIdleProperties(plan)
         }

@@ -38,6 +38,11 @@ extension KeyTable {
                 .texts,
                 "The roles that 'check' and 'verify' treat as quorums. The guard rails read only the configuration's 'roles'."
             ),
+            Key(
+                "summarized",
+                .texts,
+                "The called runbooks that 'verify' treats as one command each, which can have any of their outcomes."
+            ),
         ]
     )
 
@@ -52,6 +57,16 @@ extension KeyTable {
             "after_in_doubt",
             .table(.afterInDoubt),
             "After an action is in doubt, a given step succeeds before any other action."
+        ),
+        Key(
+            "exclusive",
+            .map(.table(.period)),
+            "Two to eight periods, by name, of which none begins while another lasts."
+        ),
+        Key(
+            "every_change",
+            .table(.everyChange),
+            "Every command or request that changes something follows one of some steps."
         ),
         Key("possible", .table(.possible), "At least one run ends with this outcome."),
     ]
@@ -113,6 +128,23 @@ extension KeyTable {
         [
             Key("step", .stepName, required: true, "The step whose action may be in doubt."),
             Key("do", .stepName, required: true, "The step that must succeed next."),
+        ]
+    )
+
+    static let period = KeyTable(
+        "period",
+        [
+            Key("initially", .bool, default: false, "Whether the period has begun when the run starts."),
+            Key("from", .oneOrMore(.stepName), "The steps that begin it, as soon as they send a change."),
+            Key("until", .oneOrMore(.stepName), "The steps that end it, once they have succeeded."),
+        ]
+    )
+
+    private static let everyChange = KeyTable(
+        "every_change",
+        [
+            Key("after", .oneOrMore(.stepName), required: true, "The steps of which one must have succeeded."),
+            Key("until", .oneOrMore(.stepName), "The steps after whose command no further change may be sent."),
         ]
     )
 

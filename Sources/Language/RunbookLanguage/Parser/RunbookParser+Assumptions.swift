@@ -43,6 +43,7 @@ extension RunbookParser {
             self.sink.report(.outOfRange("number of prints", texts.count, 1...Self.printLimit, at: span))
         }
         syntax.quorums = reader.texts("quorums")
+        syntax.summarized = reader.texts("summarized")
         reader.finish()
         return syntax
     }

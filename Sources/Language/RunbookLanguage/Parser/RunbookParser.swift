@@ -232,6 +232,9 @@ package struct RunbookParser {
             self.sink.report(.severalProperties(at: found[1].key.span, first: pair.key.span))
         }
         let (kind, body) = (pair.key.text, pair.value)
+        guard kind != "exclusive" else {
+            return self.periods(reader, at: pair.key.span)
+        }
         guard var inner = MappingReader(body, what: "'\(kind)'", keys: reader.table.section(kind), sink: self.sink)
         else {
             return nil
@@ -274,6 +277,9 @@ package struct RunbookParser {
             }
             let channel = inner.requiredText("notifies", because: "or 'ends_within: 90m'")
             return channel.map { .everyPathNotifies(channel: $0, unless: unless) }
+        case "every_change":
+            let (after, until) = (self.someSteps("after", &inner), inner.texts("until"))
+            return after.map { .everyChange(after: $0, until: until ?? []) }
         case "after_in_doubt":
             let (step, remedy) = (inner.requiredText("step"), inner.requiredText("do"))
             guard let step, let remedy else {
@@ -287,6 +293,33 @@ package struct RunbookParser {
             return inner.word(node, "ends").map { .possible(ends: $0) }
         }
     }
+
+    private func periods(_ reader: MappingReader, at span: SourceSpan) -> PropertySyntax? {
+        guard let entries = reader.named("exclusive", "a mapping of names to periods") else {
+            return nil
+        }
+        guard Self.periodCounts.contains(entries.count) else {
+            self.sink.report(.outOfRange("number of periods", entries.count, Self.periodCounts, at: span))
+            return nil
+        }
+        return .exclusive(
+            entries.compactMap { name, node in
+                guard var inner = MappingReader(node, what: "a period", keys: .period, sink: self.sink) else {
+                    return nil
+                }
+                defer { inner.finish() }
+                let isInitial = inner.flag("initially")
+                return PropertySyntax.Period(
+                    name: name.value,
+                    isInitial: isInitial,
+                    from: (isInitial ? inner.texts("from") : self.someSteps("from", &inner)) ?? [],
+                    until: inner.texts("until") ?? []
+                )
+            }
+        )
+    }
+
+    private static let periodCounts = 2...8
 
     /// A step, or a list of at least one.
     private func someSteps(_ key: String, _ reader: inout MappingReader) -> [Spanned<String>]? {

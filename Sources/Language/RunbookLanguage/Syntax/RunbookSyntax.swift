@@ -169,6 +169,15 @@ package enum PropertySyntax: Sendable {
     case everyPathPasses(step: Spanned<String>, unless: Spanned<RunOutcome>?)
     case afterInDoubt(step: Spanned<String>, remedy: Spanned<String>)
     case possible(ends: Spanned<RunOutcome>)
+    case exclusive([Period])
+    case everyChange(after: [Spanned<String>], until: [Spanned<String>])
+
+    package struct Period: Sendable {
+        package var name: String
+        package var isInitial: Bool
+        package var from: [Spanned<String>]
+        package var until: [Spanned<String>]
+    }
 }
 
 /// The assumptions for verification.
@@ -182,6 +191,7 @@ package struct AssumptionsSyntax: Sendable {
     package var begin: [(selection: Spanned<String>, states: [Spanned<NodeInitialState>])] = []
     package var prints: [Spanned<String>]?
     package var quorums: [Spanned<String>]?
+    package var summarized: [Spanned<String>]?
 }
 
 /// The syntax of one step, in a list in which branches and groups have become jumps.

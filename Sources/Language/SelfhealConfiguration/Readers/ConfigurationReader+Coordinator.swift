@@ -5,9 +5,9 @@ import RunPlan
 import RunbookSource
 import RunbookYAML
 
-/// Reads the coordinator of `multi_datacenter.coordination` into the settings of the runbook `failover_coordinator`.
+/// Reads the coordinator of `multi_datacenter.coordination` into the settings of the failover.
 extension ConfigurationReader {
-    fileprivate static let coordinationServices = ["consul", "etcd"]
+    static let coordinationServices = ["consul", "etcd"]
 
     func coordinator(_ reader: inout MappingReader, _ site: inout SelfhealConfiguration) {
         let (service, url, prefix) = (reader.text("coordination_service"), reader.text("url"), reader.text("prefix"))
@@ -63,19 +63,5 @@ extension ConfigurationReader {
             self.sink.report(.sameMeaning(name, "settings.\(name)", at: value.span, first: first.value.span))
         }
         site.settings.append(GivenSetting(name: Spanned(name, at: value.span), value: value))
-    }
-}
-
-extension SelfhealConfiguration {
-    /// For each runbook that calls a site's programs, the one with built-in actions.
-    package static let failoverVariants = [
-        "multi_dc_failover": "cluster_failover", "multi_dc_failback": "cluster_failback",
-    ]
-
-    /// Whether the configuration names two Kafka clusters and a coordinator, as the built-in actions need.
-    package var hasBuiltInFailover: Bool {
-        let service = self.settings.last { $0.name.value == "coordination_service" }?.value.value
-        let kafkaClusters = self.clusters.count { $0.nodes.contains { $0.roles.contains("kafka_broker") } }
-        return kafkaClusters >= 2 && ConfigurationReader.coordinationServices.contains(service ?? "")
     }
 }

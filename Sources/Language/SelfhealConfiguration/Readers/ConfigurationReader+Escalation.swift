@@ -177,7 +177,7 @@ extension ConfigurationReader {
             self.sink.report(.lacking("a recipient", for: key, help: "add 'immediate', 'sms' or 'pagerduty'"))
         }
         var policy = EscalationPolicy(name: key.value, levels: [level])
-        policy.runbooks = ["multi_dc_failover", "cluster_failover"]
+        policy.runbooks = FailoverNames.failover.names
         return policy
     }
 

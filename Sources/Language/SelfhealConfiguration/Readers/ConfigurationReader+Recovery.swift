@@ -103,7 +103,7 @@ extension ConfigurationReader {
         let runbook = "multi_dc_failover"
         root.section("multi_datacenter") { section, _ in
             section.section("failover") { failover, key in
-                if !site.watches("cluster_failover") {
+                if !FailoverNames.failover.names.contains(where: site.watches) {
                     self.expect(runbook, isWatched: true, for: key, site)
                 }
                 self.expect(
@@ -157,9 +157,14 @@ extension ConfigurationReader {
         site.defaults.append(
             GivenDefault(runbook: Spanned(runbook, at: value.span), name: Spanned(name, at: value.span), value: value)
         )
-        // A site that edits the runbook with built-in actions runs it under its own name.
-        if site.clusters.count > 1, let variant = SelfhealConfiguration.failoverVariants[runbook] {
-            self.give(value, to: name, of: variant, &site)
+        guard let names = FailoverNames.all.first(where: { $0.current == runbook }) else {
+            return
+        }
+        if site.clusters.count > 1 {
+            self.give(value, to: name, of: names.former, &site)
+        }
+        if site.clusters.contains(where: { $0.nodes.contains { $0.roles.contains(FailoverNames.controlRole) } }) {
+            self.give(value, to: name, of: names.withSitePrograms, &site)
         }
     }
 }

@@ -69,8 +69,9 @@ actor BackgroundVerifier {
         _ input: AnalysisInput,
         while hasMemory: @escaping @Sendable () -> Bool
     ) -> Result<PropertyReport, ControlFailure> {
-        let plan = input.plan
-        var assumptions = Assumptions(plan.assumptions)
+        // A plan that cannot be summarized is refused below.
+        let plan = (try? input.plan.summarizingCalls()) ?? input.plan
+        var assumptions = Assumptions(input.plan.assumptions)
         assumptions.isConfigured = true
         assumptions.stateLimit = self.stateLimit
         assumptions.givenValues = Set(

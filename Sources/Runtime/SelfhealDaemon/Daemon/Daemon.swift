@@ -205,6 +205,7 @@ package struct Daemon: Sendable {
             work.addTask { await self.summarizeAnonymousAccesses() }
             work.addTask { await self.pruneAuditLog() }
             work.addTask { await self.createScheduledBackups() }
+            work.addTask { await self.watchFailoverReadiness() }
             work.addTask { await self.takeSlackVotes() }
             work.addTask { await self.reportExternalSources() }
             work.addTask { await self.resumeAfterTakeover() }

@@ -55,13 +55,15 @@ package struct DryRun {
         let client = try SSHClient()
         let transfer = CurlTransfer()
         let requests = RequestLedger(storeDirectory: self.configuration.storeDirectory)
-        let probeRunner = LiveProbeRunner(
+        var probeRunner = LiveProbeRunner(
             prober: prober,
             client: client,
             transfer: transfer,
             requests: requests,
             secrets: self.configuration.secrets
         )
+        let read = StoreState(configuration: self.configuration).settingReader
+        probeRunner.failover = FailoverContext(of: self.binding, self.configuration, reading: read)
         let clock = SystemWallClock()
         var machine = RunMachine(binding: self.binding)
         var inbox: [RunEvent] = [.started(at: clock.now)]

@@ -18,6 +18,14 @@ package struct PreflightProblem: Hashable, Sendable {
     package var help: String
     /// Whether it may turn out not to matter.
     package var isWarning = false
+
+    package init(place: Place? = nil, selection: String? = nil, word: String? = nil, message: String, help: String) {
+        self.place = place
+        self.selection = selection
+        self.word = word
+        self.message = message
+        self.help = help
+    }
 }
 
 /// Checks a runbook against the configuration before a run starts.

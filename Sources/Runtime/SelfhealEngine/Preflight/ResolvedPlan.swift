@@ -54,26 +54,9 @@ package struct ResolvedPlan: Sendable {
                 diagnostics += found.filter { !diagnostics.contains($0) }
             }
         }
-        Self.applyDetectionThreshold(to: &settled)
         Self.applyDefaultChannels(configuration.watch.channels, to: &settled)
         self.plan = settled
         self.diagnostics = diagnostics.inSourceOrder()
-    }
-
-    /// Makes a failover's trigger wait for `detection_threshold`, because the start of its run needs approval.
-    ///
-    /// This applies to a trigger that sets `isolated_for`, which tells the run that this time has passed.
-    private static func applyDetectionThreshold(to plan: inout Plan) {
-        let parameter = plan.parameters.first { $0.name == "detection_threshold" }
-        guard case .span(let threshold)? = parameter?.defaultValue else {
-            return
-        }
-        for index in plan.triggers.indices
-        where plan.triggers[index].computedHoldsFor == nil
-            && (plan.triggers[index].parameters ?? []).contains(where: { $0.name == "isolated_for" })
-        {
-            plan.triggers[index].holdsFor = threshold
-        }
     }
 
     /// Sends the requests of gates and questions without `channels` to `watch.channels`.

@@ -32,6 +32,8 @@ package struct GroupTranslation: Hashable, Sendable {
     package var isActive: Bool?
     package var partitions: [Partition] = []
     package var problem: String?
+    /// Whether it failed because a checkpoint is beyond the end of its partition, which no further attempt changes.
+    var isBeyondEnd = false
 }
 
 extension KafkaProbe {
@@ -94,7 +96,7 @@ final class GroupTranslator {
         _ applying: Bool,
         into result: inout GroupTranslation
     ) async throws(KafkaProblem) {
-        let (coordinator, old) = try await self.committedOffsets(of: result.group)
+        let (coordinator, old) = try await self.client.committedOffsets(of: result.group)
         func rows(_ new: [TopicPartition: Int64]) -> [GroupTranslation.Partition] {
             checkpoints.map {
                 GroupTranslation.Partition(
@@ -118,6 +120,7 @@ final class GroupTranslator {
         } else if result.isActive == true {
             result.refuse()
         } else if let beyond = commits.first(where: { $0.offset > self.ends[$0.partition] ?? 0 }) {
+            result.isBeyondEnd = true
             result.problem =
                 "its checkpoint \(beyond.offset) is beyond the end of \(beyond.partition.text); "
                 + "the topic may have been recreated, so set this group's offsets manually"
@@ -128,7 +131,7 @@ final class GroupTranslator {
             result.partitions = rows([:])
             let request = OffsetCommitRequest(group: result.group, commits: commits)
             let error = try await self.client.ask(request, at: coordinator)
-            let new = try await self.committedOffsets(of: result.group).offsets
+            let new = try await self.client.committedOffsets(of: result.group).offsets
             result.partitions = rows(new)
             // The coordinator refuses the commit if a member has joined since the check.
             guard error != .unknownMemberID else { return result.refuse() }
@@ -141,48 +144,18 @@ final class GroupTranslator {
         }
     }
 
-    private func committedOffsets(
-        of group: String
-    ) async throws(KafkaProblem) -> (coordinator: KafkaEndpoint, offsets: [TopicPartition: Int64]) {
-        var attempts = 0
-        while true {
-            do throws(KafkaProblem) {
-                let found = try await self.client.ask(
-                    FindCoordinatorRequest(group: group),
-                    at: self.client.probe.endpoint
-                )
-                try self.client.check(found.error, KafkaAPI.findCoordinator.name)
-                let coordinator = try self.client.endpoint(of: found.broker)
-                let reply = try await self.client.ask(OffsetFetchRequest(group: group), at: coordinator)
-                for error in [reply.error, reply.partitionError] {
-                    try self.client.check(error, KafkaAPI.offsetFetch.name, at: coordinator)
-                }
-                return (coordinator, reply.committed)
-            } catch {
-                guard await self.client.pause(after: error, attempts: &attempts) else { throw error }
-            }
-        }
-    }
-
     private func isActive(_ group: String, at coordinator: KafkaEndpoint) async throws(KafkaProblem) -> Bool {
-        var attempts = 0
-        while self.listings[coordinator] == nil {
-            do throws(KafkaProblem) {
-                let listing = try await self.client.ask(ListGroupsRequest(), at: coordinator)
-                try self.client.check(listing.error, KafkaAPI.listGroups.name, at: coordinator)
-                self.listings[coordinator] = listing
-            } catch {
-                guard await self.client.pause(after: error, attempts: &attempts) else { throw error }
-            }
+        if self.listings[coordinator] == nil {
+            self.listings[coordinator] = try await self.client.groups(at: coordinator)
         }
         guard let listing = self.listings[coordinator], listing.groups.contains(where: { $0.id == group }) else {
             return false
         }
-        guard let state = listing.states[group] else {
+        guard let hasMembers = listing.hasMembers(group) else {
             let text = "the broker does not report the state of groups; this needs Kafka 2.6 or later"
             throw self.client.problem(.unexpected(text), KafkaAPI.listGroups.name, at: coordinator)
         }
-        return !["empty", "dead"].contains(state.lowercased())
+        return hasMembers
     }
 }
 

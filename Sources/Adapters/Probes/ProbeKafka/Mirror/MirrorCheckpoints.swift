@@ -8,7 +8,8 @@ struct MirrorCheckpoints: Sendable {
     /// The checkpoints by group; a group that the flow names has an entry even without any.
     private(set) var groups: [String: [TopicPartition: MirrorCheckpoint]] = [:]
     /// The time of the newest checkpoint in Unix milliseconds.
-    private(set) var newest: Int64?
+    var newest: Int64? { self.newestByGroup.values.max() }
+    private(set) var newestByGroup: [String: Int64] = [:]
 
     init(of flow: MirrorFlow, _ client: KafkaClient) async throws(KafkaProblem) {
         let partitions = try await client.partitions(of: flow.checkpoints)
@@ -18,7 +19,7 @@ struct MirrorCheckpoints: Sendable {
         }
         var groups: [String: [TopicPartition: MirrorCheckpoint]] = [:]
         for group in flow.groups { groups[group] = [:] }
-        var newest: Int64?
+        var newest: [String: Int64] = [:]
         var count = 0
         for partition in partitions {
             try await client.readAll(partition) { record throws(KafkaWireError) in
@@ -27,7 +28,7 @@ struct MirrorCheckpoints: Sendable {
                 else {
                     return
                 }
-                newest = max(newest ?? record.timestamp, record.timestamp)
+                newest[checkpoint.group] = max(newest[checkpoint.group] ?? record.timestamp, record.timestamp)
                 if groups[checkpoint.group, default: [:]].updateValue(checkpoint, forKey: checkpoint.partition) == nil {
                     count += 1
                 }
@@ -36,6 +37,14 @@ struct MirrorCheckpoints: Sendable {
                 }
             }
         }
-        (self.groups, self.newest) = (groups, newest)
+        (self.groups, self.newestByGroup) = (groups, newest)
+    }
+
+    /// Removes the other checkpoints, and the groups that then have none.
+    mutating func keep(where isKept: (_ group: String, TopicPartition) -> Bool) {
+        for (group, checkpoints) in self.groups {
+            let kept = checkpoints.filter { isKept(group, $0.key) }
+            self.groups[group] = kept.isEmpty ? nil : kept
+        }
     }
 }

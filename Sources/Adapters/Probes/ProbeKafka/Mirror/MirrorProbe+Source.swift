@@ -41,7 +41,15 @@ extension MirrorProbe {
         if let partition = missing.min() {
             throw client.problem(.unexpected("MirrorMaker has written no offset sync for it"), partition.text)
         }
-        return try await client.lag(behind: positions, now: now())
+        let starts = try await client.offsets(of: partitions, at: ListOffsetsRequest.earliest)
+        var uncopied: [TopicPartition: Range<Int64>] = [:]
+        for (partition, end) in try await client.offsets(of: partitions, at: ListOffsetsRequest.latest) {
+            uncopied[partition] =
+                min(max(positions[partition] ?? 0, starts[partition]?.offset ?? 0, 0), end.offset)..<end.offset
+        }
+        let counts = await client.countRecords(in: uncopied)
+        let age = try await client.lag(behind: positions.filter { counts[$0.key] != 0 }, now: now()).1
+        return (counts.values.reduce(0, &+), age)
     }
 
     /// Finds the offset sync topic, which `offset-syncs.topic.location` puts on either cluster.

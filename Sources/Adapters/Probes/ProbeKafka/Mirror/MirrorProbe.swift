@@ -113,7 +113,7 @@ package struct MirrorProbe: Sendable {
         into report: inout MirrorReport
     ) async throws(KafkaProblem) {
         let alias = self.flow.sourceAlias
-        guard let copied = try await self.newestHeartbeat(in: self.flow.copiedHeartbeats, client, where: { _ in true })
+        guard let copied = try await client.newestHeartbeat(in: self.flow.copiedHeartbeats, where: { _ in true })
         else {
             report.state = .absent
             report.problems.append(
@@ -138,25 +138,10 @@ package struct MirrorProbe: Sendable {
         report.problems.append("the lag is unknown: the last heartbeat from \(alias) is \(seconds)s old")
         // MirrorMaker also writes heartbeats straight to the target, and these continue without the source.
         let oldest = now() - Int64(self.staleAfter / .milliseconds(1))
-        let direct = try await self.newestHeartbeat(in: MirrorFlow.heartbeats, client) {
+        let direct = try await client.newestHeartbeat(in: MirrorFlow.heartbeats) {
             $0.source == alias || $0.timestamp < oldest
         }
         report.state = direct.map { $0.timestamp >= oldest } == true ? .stalled : .stopped
-    }
-
-    private func newestHeartbeat(
-        in topic: String,
-        _ client: KafkaClient,
-        where isWanted: (MirrorHeartbeat) -> Bool
-    ) async throws(KafkaProblem) -> MirrorHeartbeat? {
-        // MirrorMaker writes only to the first partition of its own topics.
-        guard let partition = try await client.partitions(of: [topic]).first else { return nil }
-        var found: MirrorHeartbeat?
-        try await client.readFromEnd(partition) { record throws(KafkaWireError) in
-            if let heartbeat = try MirrorHeartbeat(record), isWanted(heartbeat) { found = heartbeat }
-            return found != nil
-        }
-        return found
     }
 
     // MARK: Mirrored partitions
@@ -165,11 +150,7 @@ package struct MirrorProbe: Sendable {
     private func mirroredEnds(_ client: KafkaClient) async throws(KafkaProblem) -> [TopicPartition: Int64] {
         var names = self.flow.topics.map(self.flow.nameOnTarget)
         if names.isEmpty {
-            // Kafka leaves out the topics that the user may not describe.
-            if try await client.topics(.named([KafkaProbe.accessCheckName])).first?.error == .topicAuthorizationFailed {
-                throw client.problem(.forbidden("topics"), KafkaAPI.metadata.name)
-            }
-            names = try await client.topics(.all).map(\.name).filter { self.flow.nameOnSource($0) != nil }
+            names = try await client.allTopics().map(\.name).filter { self.flow.nameOnSource($0) != nil }
         }
         let partitions = try await client.partitions(of: names)
         if let missing = Set(names).subtracting(partitions.map(\.topic)).min() {
@@ -190,10 +171,10 @@ package struct MirrorProbe: Sendable {
         into report: inout MirrorReport
     ) async throws(KafkaProblem) {
         let age = report.heartbeatAgeSeconds ?? 0
-        let after = try await self.countRecords(from: heartbeat, to: ends, client)
+        let after = try await client.countOffsets(from: heartbeat, to: ends)
         var rate = 0.0
         for period in Self.ratePeriods {
-            let count = try await self.countRecords(from: max(heartbeat - 1_000 * period, 0), to: ends, client)
+            let count = try await client.countOffsets(from: max(heartbeat - 1_000 * period, 0), to: ends)
             rate = max(rate, (count - after) / Double(period))
         }
         report.recordsPerSecond = (rate * 100).rounded(.up) / 100
@@ -202,19 +183,6 @@ package struct MirrorProbe: Sendable {
         let newest = try await client.offsets(of: Array(ends.keys), at: ListOffsetsRequest.newest)
         let oldest = newest.values.map(\.timestamp).filter { $0 >= 0 }.min() ?? now
         report.worstCaseSeconds = max(age, Self.seconds(now - oldest))
-    }
-
-    private func countRecords(
-        from time: Int64,
-        to ends: [TopicPartition: Int64],
-        _ client: KafkaClient
-    ) async throws(KafkaProblem) -> Double {
-        var count = 0.0
-        for (partition, first) in try await client.offsets(of: Array(ends.keys), at: time)
-        where first.offset >= 0 && first.timestamp >= 0 {
-            count += max(Double(ends[partition] ?? 0) - Double(first.offset), 0)
-        }
-        return count
     }
 
     // MARK: Consumer groups
@@ -240,5 +208,21 @@ package struct MirrorProbe: Sendable {
             oldest[partition] = min(oldest[partition] ?? .max, max(row.old ?? 0, row.translated))
         }
         report.consumerLagSeconds = Self.seconds(try await client.lag(behind: oldest, now: now()).1)
+    }
+}
+
+extension KafkaClient {
+    func newestHeartbeat(
+        in topic: String,
+        where isWanted: (MirrorHeartbeat) -> Bool
+    ) async throws(KafkaProblem) -> MirrorHeartbeat? {
+        // MirrorMaker writes only to the first partition of its own topics.
+        guard let partition = try await self.partitions(of: [topic]).first else { return nil }
+        var found: MirrorHeartbeat?
+        try await self.readFromEnd(partition) { record throws(KafkaWireError) in
+            if let heartbeat = try MirrorHeartbeat(record), isWanted(heartbeat) { found = heartbeat }
+            return found != nil
+        }
+        return found
     }
 }

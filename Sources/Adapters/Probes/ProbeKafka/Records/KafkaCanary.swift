@@ -126,26 +126,14 @@ package struct KafkaCanary: Sendable {
             replicas: Int16(min(client.brokers.count, 3)),
             settings: Self.topicSettings
         )
-        let controller = client.brokers.first { $0.id == client.controller }.flatMap(self.probe.locate)
         do throws(KafkaProblem) {
-            let error = try await client.ask(request, at: controller ?? client.probe.endpoint)
-            try client.check(error == .topicAlreadyExists ? .none : error, KafkaAPI.createTopics.name)
+            try await client.create(request)
         } catch {
             // This is not a refused write: the controller may be down, or the user may lack the right to create topics.
             let text = "\(error); create the topic, or name an existing one with --topic"
             throw client.problem(.unexpected(text), "create the topic '\(self.topic)'")
         }
-        var attempts = 0
-        while true {
-            do throws(KafkaProblem) {
-                let created = try await client.partitions(of: [self.topic])
-                try client.check(created.isEmpty ? .unknownTopicOrPartition : .none, "the topic '\(self.topic)'")
-                for partition in created { _ = try client.leader(of: partition) }
-                return created
-            } catch {
-                guard await client.pause(after: error, attempts: &attempts) else { throw error }
-            }
-        }
+        return try await client.partitions(ofNew: self.topic)
     }
 
     private func write(to partition: TopicPartition, _ client: KafkaClient) async -> CanaryReport.Attempt {

@@ -10,12 +10,14 @@ extension KafkaClient {
     /// The most bytes that are read and kept at once in a search from the end.
     private static let windowLimit = 32 << 20
 
-    /// Passes every record to `body`, oldest first.
+    /// Passes every record, or those at these offsets, to `body`, oldest first.
     func readAll(
         _ partition: TopicPartition,
+        _ offsets: Range<Int64>? = nil,
         _ body: (KafkaRecord) throws(KafkaWireError) -> Void
     ) async throws(KafkaProblem) {
-        try await self.read(partition, try await self.extent(of: partition), limit: Self.streamLimit, body)
+        let offsets = if let offsets { offsets } else { try await self.extent(of: partition) }
+        try await self.read(partition, offsets, limit: Self.streamLimit, body)
     }
 
     /// Passes records to `isLast`, newest first, until it returns `true`.
@@ -44,7 +46,7 @@ extension KafkaClient {
         return records
     }
 
-    private func extent(of partition: TopicPartition) async throws(KafkaProblem) -> Range<Int64> {
+    func extent(of partition: TopicPartition) async throws(KafkaProblem) -> Range<Int64> {
         let start = try await self.offsets(of: [partition], at: ListOffsetsRequest.earliest)[partition]?.offset ?? 0
         let end = try await self.offsets(of: [partition], at: ListOffsetsRequest.latest)[partition]?.offset ?? 0
         return max(start, 0)..<max(start, end, 0)

@@ -17,6 +17,7 @@ struct RecordBatch: Sendable {
     private static let prefixSize = 12
     private static let codecs: [Int16: String] = [1: "gzip", 2: "snappy", 3: "lz4", 4: "zstd"]
 
+    var firstOffset: Int64
     var lastOffset: Int64
     var producer: Int64
     var isTransactional: Bool
@@ -26,6 +27,10 @@ struct RecordBatch: Sendable {
     var codec: String?
     /// Empty for compressed batches and control batches.
     var records: [KafkaRecord] = []
+
+    var offsets: Range<Int64> {
+        self.firstOffset..<max(self.firstOffset, self.lastOffset &+ 1)
+    }
 
     /// Reads the complete batches; a broker may cut the last one short.
     static func batches(in bytes: [UInt8]) throws(KafkaWireError) -> [RecordBatch] {
@@ -54,6 +59,7 @@ struct RecordBatch: Sendable {
         self.codec = attributes & 7 == 0 ? nil : Self.codecs[attributes & 7] ?? "codec \(attributes & 7)"
         self.isTransactional = attributes & 0x10 != 0
         self.isControl = attributes & 0x20 != 0
+        self.firstOffset = base
         self.lastOffset = base &+ Int64(try reader.readInt32())
         let (firstTime, lastTime) = (try reader.readInt64(), try reader.readInt64())
         self.producer = try reader.readInt64()

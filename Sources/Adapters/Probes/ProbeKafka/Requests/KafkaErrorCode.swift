@@ -22,6 +22,7 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
     package static let clusterAuthorizationFailed = Self(rawValue: 31)
     package static let unsupportedVersion = Self(rawValue: 35)
     package static let topicAlreadyExists = Self(rawValue: 36)
+    package static let invalidReplicationFactor = Self(rawValue: 38)
     package static let invalidRequest = Self(rawValue: 42)
     package static let unsupportedCompressionType = Self(rawValue: 76)
 

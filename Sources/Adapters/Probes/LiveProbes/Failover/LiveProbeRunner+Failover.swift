@@ -1,0 +1,78 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Failover
+import ProbeKafka
+import RunPlan
+import RunVocabulary
+
+/// The adapters of the `failover` and `takeover` probes.
+extension LiveProbeRunner {
+    /// The writes that may be left to copy when a mirror counts as caught up.
+    private static let caughtUpPeriod = Milliseconds.seconds(10)
+
+    func askPair(_ call: ProbeCall<String>, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
+        let start = ContinuousClock.now
+        do throws(FailoverProblem) {
+            // The rest of the time is for the coordinator and Connect.
+            let site = try FailoverSite(self, in: inventory, timeout: Milliseconds(timeout.count * 3 / 4))
+            let direction = Direction(from: call[required: "source"], to: call[required: "target"], site.settings)
+            var facts =
+                call.descriptor == .takeover
+                ? try await site.takeover(direction)
+                : Self.facts(
+                    of: await site.assess(direction, isReturn: call["purpose"] == "failback"),
+                    approvedLoss: call["approved_loss"].flatMap { Int64($0) }
+                )
+            facts["answered"] = .bool(true)
+            facts["problem"] = .string("")
+            facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
+            return facts
+        } catch {
+            return ["problem": .string(error.message)]
+        }
+    }
+
+    private static func facts(of found: Assessment, approvedLoss: Int64?) -> [String: Fact] {
+        var facts: [String: Fact] = [
+            "source_serving": .bool(found.isSourceServing),
+            "obstacles": .strings(found.obstacles.map(\.text)),
+            "risks": .strings(found.risks.map(\.text)),
+            "site_risks": .strings(found.risks.filter { !$0.kind.concernsCopying }.map(\.text)),
+            "notes": .strings([found.note, found.uncopied?.text(of: found.direction.target)].compactMap { $0 }),
+        ]
+        guard let loss = found.loss else {
+            return facts
+        }
+        let isMeasured = found.measurement != nil && loss.isComplete
+        facts["loss"] = .string(loss.text)
+        facts["missing_records"] = loss.missing.map { .int($0) }
+        facts["estimated_records"] = loss.estimated.map { .int($0) }
+        // Without the consumers' lag, it is unknown whether they must move in stages.
+        facts["tolerated"] = .bool(loss.isTolerated && found.consumerLag != nil)
+        facts["allowance"] = .int(loss.allowance ?? -1)
+        facts["covered"] = .bool(loss.isCovered(by: approvedLoss.flatMap { $0 < 0 ? nil : $0 }))
+        facts["measured"] = .bool(isMeasured && found.measurement?.groupProblem == nil && found.consumerLag != nil)
+        facts["caught_up"] = .bool(isMeasured && loss.isWithinWrites(of: Self.caughtUpPeriod))
+        facts["groups_without_checkpoint"] = .strings(found.groupsWithoutCheckpoints)
+        facts["consumer_lag_seconds"] = found.consumerLag.map { .int(($0.count + 999) / 1_000) }
+        return facts
+    }
+}
+
+extension FailoverSite {
+    fileprivate func takeover(_ direction: Direction) async throws(FailoverProblem) -> [String: Fact] {
+        guard let handover = try await self.coordinator.handover(to: direction.target) else {
+            throw FailoverProblem("the coordinator has no record of a handover to \(direction.target)")
+        }
+        let target = try await self.connect(to: direction.target)
+        return try await self.explaining("\(direction.target) cannot be read") {
+            let takeover = try await target.takeover(since: handover, target.state(asTargetOf: direction))
+            let revived = try await self.revivedMirror(into: target, direction, since: handover)
+            return [
+                "resumed": .bool(takeover.hasResumed), "mirror_running": .bool(revived != nil),
+                "applications": .string(([takeover.text] + (revived.map { [$0.text] } ?? [])).joined(separator: "\n")),
+            ]
+        }
+    }
+}

@@ -1,0 +1,70 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Failover
+package import Probes
+
+/// A Kafka cluster that is reached through any of its configured brokers.
+package struct ClusterAccess: Sendable {
+    let probe: KafkaProbe
+    let brokers: [KafkaEndpoint]
+    let prober: SocketProber
+
+    package init(_ probe: KafkaProbe, brokers: [KafkaEndpoint], using prober: SocketProber) {
+        self.probe = probe
+        self.brokers = brokers
+        self.prober = prober
+    }
+}
+
+/// A connection to one cluster of a mirrored pair, for one task and under one deadline.
+package final class MirroredCluster {
+    /// A cluster that drops packets must not use up the time of a probe.
+    private static let contactTime = Duration.seconds(3)
+
+    let client: KafkaClient
+    let configuredBrokers: Int
+    /// All topics, as of the last ``refresh()``.
+    private(set) var topics: [String: MetadataRequest.Topic] = [:]
+
+    /// Connects to the first broker that answers.
+    package init(_ access: ClusterAccess) async throws(KafkaProblem) {
+        let deadline = ContinuousClock.now + access.probe.timeout
+        var quick = access.probe
+        quick.timeout = min(access.probe.timeout, Self.contactTime * 3)
+        let contact = await quick.contact(access.brokers, all: false, using: access.prober).first
+        if let problem = contact?.problem { throw problem }
+        self.client = access.probe.client(
+            at: contact?.broker ?? access.probe.endpoint,
+            by: deadline,
+            using: access.prober
+        )
+        self.configuredBrokers = access.brokers.count
+        try await self.refresh()
+    }
+
+    package var topicNames: Set<String> { Set(self.topics.keys) }
+
+    func refresh() async throws(KafkaProblem) {
+        self.topics = Dictionary(try await self.client.allTopics().map { ($0.name, $0) }) { first, _ in first }
+    }
+
+    func partitions(of topics: some Sequence<String>) -> [TopicPartition] {
+        topics.flatMap { name in
+            (self.topics[name]?.partitions ?? []).map { TopicPartition(topic: name, partition: $0.index) }
+        }.sorted()
+    }
+
+    /// Looks up an end of each partition that has a leader.
+    func offsets(of partitions: [TopicPartition], at end: Int64) async throws(KafkaProblem) -> [TopicPartition: Int64] {
+        try await self.client.offsets(of: partitions.filter { self.client.leaders[$0] ?? -1 >= 0 }, at: end)
+            .mapValues(\.offset)
+    }
+}
+
+extension MirrorFlow {
+    init(_ direction: Direction) {
+        self.init(sourceAlias: direction.sourceAlias, separator: ".")
+        self.keepsNames = direction.settings.keepsNames
+    }
+}

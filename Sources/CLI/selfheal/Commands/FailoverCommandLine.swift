@@ -1,0 +1,140 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import ControlAPI
+import ControlService
+import CurlTransfer
+import Failover
+import LiveProbes
+import Probes
+import ProjectFiles
+import RunPlan
+import RunVocabulary
+import RunbookLanguage
+import RunbookSource
+import SSHClient
+import SelfhealConfiguration
+import SelfhealEngine
+
+struct FailoverCommandLine: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "failover",
+        abstract: "Show whether a Kafka failover is ready, or perform one of its steps manually.",
+        discussion: """
+            selfheal failover status
+            selfheal failover unlock --holder 20261229-101502-3f9a
+            To fail over, run builtin:multi_dc_failover. The other operations are that runbook's steps, and are for \
+            finishing a run that cannot be retried.
+            Exit status: 0 on success, 1 if status finds a problem or an operation fails, 2 for wrong usage.
+            """
+    )
+
+    private static let timeout = Milliseconds.minutes(1)
+
+    @Argument(help: "The operation: status | \(FailoverCommand.usage)")
+    var operation: [String] = ["status"]
+
+    @Option(help: "The holder of the lock, which every operation but status needs.")
+    var holder: String?
+
+    @OptionGroup var configuration: ConfigurationOption
+
+    @Option(help: "The output format of status.")
+    var format = OutputFormat.text
+
+    func validate() throws {
+        guard self.operation != ["status"] else {
+            return
+        }
+        guard FailoverCommand(self.operation) != nil else {
+            throw ValidationError("give one of: status | \(FailoverCommand.usage)")
+        }
+        guard self.holder?.isEmpty == false else {
+            throw ValidationError("give the holder of the lock with --holder; 'selfheal failover status' shows it")
+        }
+    }
+
+    func run() async throws {
+        let configuration = try self.configuration.loadForReading()
+        guard configuration.hasBuiltInFailover else {
+            Terminal.printMessage(
+                "this needs the brokers of two clusters, and a coordinator under multi_datacenter.coordination"
+            )
+            throw ExitCode.askedWrongly
+        }
+        let watched = configuration.watchedRunbooks.lazy.compactMap {
+            RunbookFile.load($0.value).variant(for: configuration).plan
+        }
+        let written =
+            try watched.first(where: \.assessesFailover)
+            ?? RunbookFile.loadOrExit(BuiltinPath.prefix + "multi_dc_failover")
+        let plan = try PreparedRun.settle(written, by: configuration)
+        let binding = RunbookFit.binding(of: plan, requestedBy: configuration.localPrincipal.name, configuration)
+        let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
+        var runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer, secrets: configuration.secrets)
+        runner.failover = FailoverContext(
+            of: binding,
+            configuration,
+            reading: StoreState(configuration: configuration).settingReader
+        )
+        runner.failover?.holder = self.holder
+        var isOK = true
+        do throws(FailoverProblem) {
+            let site = try FailoverSite(runner, in: binding.inventory, timeout: Self.timeout)
+            if let command = FailoverCommand(self.operation) {
+                Terminal.output(try await site.perform(command).joined(separator: "\n"))
+            } else {
+                isOK = await self.showStatus(of: site, configuration.failoverPair(or: binding.parameters))
+            }
+        } catch {
+            Terminal.printMessage(error.message)
+            isOK = false
+        }
+        await transfer.shutdown()
+        await client.shutDown()
+        await prober.shutdown()
+        guard isOK else {
+            throw ExitCode.negativeResult
+        }
+    }
+
+    /// Returns whether there is no problem.
+    private func showStatus(of site: FailoverSite, _ pair: (primary: String, secondary: String)) async -> Bool {
+        let forward = Direction(from: pair.primary, to: pair.secondary, site.settings)
+        let isReturn = (try? await site.active()) == pair.secondary
+        let found = await site.assess(isReturn ? forward.reversed : forward, isReturn: isReturn)
+        let (direction, obstacles) = (found.direction, found.obstacles.map(\.text))
+        // The mirror back runs only during a failback, which holds the lock.
+        let isCopying = !isReturn || found.lock != nil
+        let problems = found.risks.filter { isCopying || !$0.kind.concernsCopying }.map(\.text)
+        let loss = isCopying ? found.loss : nil
+        let notes = [found.note, found.uncopied?.text(of: direction.target)].compactMap { $0 }
+        switch self.format {
+        case .text:
+            let move = isReturn ? "failback" : "failover"
+            let state =
+                !obstacles.isEmpty
+                ? "cannot start"
+                : problems.isEmpty ? "has no known problem" : "has \(problems.count.counted("problem"))"
+            let lines =
+                ["\(direction.source) is active. A \(move) to \(direction.target) \(state)."]
+                + (obstacles + problems).map { "- \($0)" } + (loss.map { [$0.text] } ?? []) + notes
+                + [
+                    "The witnesses, the fence and the clients are checked by: selfheal run builtin:multi_dc_\(move) --dry-run"
+                ]
+            Terminal.output(lines.joined(separator: "\n"))
+        case .json:
+            func list(_ texts: [String]) -> JSON { .array(texts.map { .string($0) }) }
+            let json: JSON = [
+                "active": .string(direction.source), "lock": found.lock.map { .string($0) } ?? .null,
+                "obstacles": list(obstacles), "problems": list(problems), "notes": list(notes),
+                "missing_records": loss?.missing.map { .int($0) } ?? .null,
+                "estimated_records": loss?.estimated.map { .int($0) } ?? .null,
+                "uncopied": found.uncopied.flatMap { try? JSONEncoding.encode($0.ranges) } ?? .null,
+            ]
+            Terminal.output(json.prettyText)
+        }
+        return obstacles.isEmpty && problems.isEmpty
+    }
+}

@@ -1,0 +1,135 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+
+extension ProbeDescriptor {
+    private static let pairArguments = [
+        ProbeArgument("source", .text, "the cluster that clients leave", isRequired: true),
+        ProbeArgument("target", .text, "the cluster that takes over", isRequired: true),
+    ]
+
+    /// The settings that the probes and the `selfheal failover` commands read from a runbook or the configuration.
+    package static let failoverSettings = [
+        "coordination_service", "coordination_url", "coordination_prefix", "primary_alias", "secondary_alias",
+        "mirror_policy", "mirror_stale_after", "tolerated_loss", "peak_write_rate", "fence_within", "ignored_topics",
+        "ignored_groups", "pattern_groups",
+    ]
+
+    package static let failover = ProbeDescriptor(
+        name: "failover",
+        summary:
+            "Assesses a move of clients between two mirrored Kafka clusters: its obstacles, its risks and its loss.",
+        arguments: pairArguments + [
+            ProbeArgument("purpose", .choice(["failover", "failback"]), "the kind of move", default: "failover"),
+            ProbeArgument("approved_loss", .text, "the allowance of an earlier result, for covered"),
+        ],
+        fields: [
+            .answered,
+            ProbeField("source_serving", .bool, "Whether Selfheal reaches a broker of the source."),
+            ProbeField(
+                "obstacles",
+                .list(.string),
+                "The reasons that the move cannot work, or could leave two writers."
+            ),
+            ProbeField("risks", .list(.string), "The problems that an approver may accept."),
+            ProbeField("site_risks", .list(.string), "The risks that do not depend on a running mirror."),
+            ProbeField(
+                "notes",
+                .list(.string),
+                "The groups that may miss their backlog, and the records never copied."
+            ),
+            ProbeField("loss", .string, "The known, the estimated and the unknown loss, in words."),
+            ProbeField("missing_records", .int, "The records known to be missing. Unknown without a measurement."),
+            ProbeField("estimated_records", .int, "An estimate of the records written since the measurement."),
+            ProbeField(
+                "tolerated",
+                .bool,
+                "Whether the measurement is recent, and both numbers are within tolerated_loss."
+            ),
+            ProbeField(
+                "allowance",
+                .int,
+                "The loss that an approval of this result covers; -1 for any.",
+                range: -1...Int64.max
+            ),
+            ProbeField("covered", .bool, "Whether the loss is within approved_loss."),
+            ProbeField("measured", .bool, "Whether every topic and group of the source was measured just now."),
+            ProbeField("caught_up", .bool, "Whether at most 10 seconds of writes are left to copy."),
+            ProbeField("groups_without_checkpoint", .list(.string), "The groups whose offsets cannot be translated."),
+            ProbeField(
+                "consumer_lag_seconds",
+                .int,
+                "The age of the oldest record that a group would read on the target."
+            ),
+            .latency, .problem,
+        ],
+        headlineFields: ["source_serving", "missing_records"],
+        health: nil,
+        samples: ProbeSamples(subject: .argument("source"), results: failoverSamples)
+    )
+
+    /// A healthy pair, and each result that leads elsewhere, with the source serving and lost.
+    private static var failoverSamples: [[String: Fact]] {
+        let healthy: [String: Fact] = [
+            "source_serving": .bool(true), "obstacles": .strings([]), "risks": .strings([]), "site_risks": .strings([]),
+            "notes": .strings([]), "loss": .string("0 records are known to be missing."), "missing_records": .int(0),
+            "estimated_records": .int(0), "tolerated": .bool(true), "allowance": .int(0), "covered": .bool(true),
+            "measured": .bool(true), "caught_up": .bool(true), "groups_without_checkpoint": .strings([]),
+            "consumer_lag_seconds": .int(0),
+        ]
+        let risk = Fact.strings(["A group has no checkpoint."])
+        let variants: [[String: Fact]] = [
+            [:], ["tolerated": .bool(false)], ["covered": .bool(false)],
+            ["tolerated": .bool(false), "covered": .bool(false), "caught_up": .bool(false)],
+            ["risks": risk, "groups_without_checkpoint": .strings(["billing"])],
+            ["obstacles": .strings(["The coordinator cannot be read."])],
+        ]
+        let lost: [String: Fact] = [
+            "source_serving": .bool(false), "measured": .bool(false), "caught_up": .bool(false),
+        ]
+        return [[:], lost].flatMap { source in
+            variants.map { healthy.merging($0) { $1 }.merging(source) { $1 } }
+        }
+    }
+
+    package static let takeover = ProbeDescriptor(
+        name: "takeover",
+        summary: "Checks whether the applications work on a Kafka cluster that has taken over.",
+        arguments: pairArguments,
+        fields: [
+            .answered,
+            ProbeField(
+                "resumed",
+                .bool,
+                "Whether the topics accept writes, and the clients that were working have resumed."
+            ),
+            ProbeField("mirror_running", .bool, "Whether the mirror into the target has run since it was stopped."),
+            ProbeField("applications", .string, "The topics and groups that have and have not resumed, in words."),
+            .latency, .problem,
+        ],
+        headlineFields: ["resumed"],
+        health: nil,
+        samples: ProbeSamples(
+            subject: .argument("target"),
+            results: [(true, false), (false, false), (true, true)].map { resumed, runs in
+                [
+                    "resumed": .bool(resumed), "mirror_running": .bool(runs),
+                    "applications": .string("Groups that have \(resumed ? "" : "not ")resumed: billing."),
+                ]
+            }
+        )
+    )
+
+    /// Whether it reads whole clusters, which takes longer than the usual probe of a wait may.
+    package var readsClusters: Bool { self == .failover || self == .takeover }
+}
+
+extension Plan {
+    /// Whether it has the `failover` probe, for which the daemon measures the primary.
+    package var assessesFailover: Bool {
+        self.states.contains {
+            if case .probe(let action) = $0.state.action { action.probe.descriptor == .failover } else { false }
+        }
+    }
+}
