@@ -32,14 +32,20 @@ cases:
       - { row: the producers, parameters: { clients: producers }, expect: { commands: [{ app2: script }, { app2: restart kafka_client }] } }
     expect: { outcome: succeeded }
 
-  - case: a node that fails does not keep the others from being switched
+  - case: a node that fails stops the stage
     table:
       - { row: writing fails, commands: [{ step: write_file, fails: always }] }
       - { row: writing hangs, commands: [{ step: write_file, hangs: always }] }
       - { row: the restart fails, commands: [{ step: restart_client, fails: always }] }
       - { row: the restart hangs, commands: [{ step: restart_client, hangs: always }] }
       - { row: the client does not work, answers: [{ ssh: client-runs, from: 1s, exit_status: 3 }] }
-    expect: { outcome: failed, path: [..., "each_client[1]/write_file", ...] }
+    expect: { outcome: failed, avoids: ["each_client[1]/write_file"] }
+
+  - case: a node that does not answer is left out on request
+    parameters: { skip_unreachable: true }
+    timeline: [{ at: 1s, cut: app1 }]
+    answers: [{ ssh: "true" }]
+    expect: { outcome: succeeded, reason: except for the unreachable app1, commands: [{ app2: script }, { app2: restart kafka_client }] }
 
   - case: the site's program switches the clients
     settings: { switch_method: program }

@@ -22,6 +22,7 @@ parameters:
   bootstrap_servers: { type: string, default: "", description: "For the method file, the new brokers, as HOST:PORT,HOST:PORT" }
   share: { type: int, default: 100, description: The percentage of the clients that must use the new datacenter afterwards }
   previous_share: { type: int, default: 0, description: The percentage that an earlier stage has switched }
+  skip_unreachable: { type: bool, default: false, description: "For the method file, whether a node that does not answer is left out" }
   site_folder: { type: string, default: /opt/failover, description: The directory of the site's programs }
 
 settings:
@@ -75,7 +76,7 @@ steps:
       - when: parameters.action == 'ready'
         next: inspect
       - when: settings.switch_method == 'file'
-        next: each_client
+        next: reach_clients
       - otherwise: run_program
       - if_unknown: invalid
 
@@ -105,9 +106,15 @@ steps:
         next: ready
       - otherwise: not_ready
 
+  # Some clients may have been lost with the primary's datacenter.
+  - id: reach_clients
+    when: parameters.skip_unreachable && size(stage) > 0
+    probe: { targets: stage, ssh: { command: ["true"] } }
+    timeout: 10s
+  - id: note_skipped
+    set: { skipped: "!steps.reach_clients.succeeded ? [] : steps.reach_clients.results.filter(r, r.problem != '').map(r, r.target.name)" }
   - id: each_client
-    # selfheal: allow RB0412 because a client that is not switched has no cluster either
-    for_each: { as: node, in: stage, keep_going: true }
+    for_each: { as: node, in: "stage.filter(n, !(n.name in skipped))" }
     steps:
       - id: write_file
         run:
@@ -135,7 +142,7 @@ steps:
           every: 5s
         timeout: 2m
     if_failed: not_done
-    next: done
+    next: stage_done
 
   - id: run_program
     run:
@@ -149,6 +156,12 @@ steps:
 
   - id: done
     finish: { outcome: succeeded, message: "${{ parameters.share }}% of the ${{ parameters.clients }} were pointed at ${{ parameters.datacenter }}" }
+  - id: stage_done
+    finish:
+      outcome: succeeded
+      message: >-
+        ${{ parameters.share }}% of the ${{ parameters.clients }} were pointed at ${{ parameters.datacenter }}${{ size(skipped) == 0 ? ''
+        : ', except for the unreachable ' + skipped.join(', ') }}
   - id: ready
     finish: { outcome: succeeded, message: "the ${{ clients }} can be switched" }
   - id: by_key

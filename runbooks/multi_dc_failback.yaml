@@ -195,8 +195,7 @@ steps:
           with: { action: "'unfence'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
       - id: switch_clients
         title: Switch the consumers, and then the producers
-        # selfheal: allow RB0412 because producers must move even if a consumer cannot be restarted
-        for_each: { as: stage, in: stages, keep_going: true }
+        for_each: { as: stage, in: stages }
         steps:
           - id: write_key
             title: Write the clients' key
@@ -261,7 +260,11 @@ finally:
         call:
           runbook: failover_fence
           with: { action: "'unfence'", datacenter: parameters.secondary, brokers: secondary_servers, site_folder: parameters.site_folder }
-        if_failed: [notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete, and producers may be blocked: ${{ run.reason }}. Unless another failback needs the fence, run builtin:failover_fence with action=unfence." }]
+        if_failed:
+          - notify:
+              channels: [oncall]
+              severity: critical
+              message: "The rollback is incomplete, and producers may be blocked: ${{ run.reason }}. Unless another failback needs the fence, run builtin:failover_fence with action=unfence."
       - id: stop_mirror
         when: steps.copy_back.outcome != ''
         call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: parameters.primary } }

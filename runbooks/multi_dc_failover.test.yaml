@@ -173,9 +173,7 @@ cases:
       - { row: the secondary stays fenced, answers: [{ ssh: [is-fenced, west], from: 1s }] }
       - { row: a key cannot be written, commands: [{ step: write_key, fails: always }] }
       - { row: writing a key hangs, commands: [{ step: write_key, hangs: always }] }
-      - row: the consumers cannot be moved
-        commands: [{ step: run_program, fails: 1 }]
-        expect: { commands: [..., { control: /opt/failover/switch producers west 100 }] }
+      - { row: the clients cannot be moved, commands: [{ step: run_program, fails: always }] }
       - { row: the fence is gone, answers: [{ ssh: [is-fenced, east], from: 7m30s, exit_status: 1 }] }
       - { row: the active cluster cannot be recorded, commands: [{ step: record, fails: always }] }
       - { row: recording it hangs, commands: [{ step: record, hangs: always }] }

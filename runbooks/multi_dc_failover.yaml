@@ -66,6 +66,7 @@ properties:
 define:
   primary_servers: primary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
   secondary_servers: secondary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
+  remaining: parameters.detection_threshold - parameters.isolated_for
   is_outage: "!steps.assess.results[0].source_serving"
   found: steps.measure.results[0]
   fenced: steps.measure_again.results[0]
@@ -91,13 +92,13 @@ steps:
             notify:
               channels: [oncall]
               severity: critical
-              message: ${{ parameters.primary }} cannot be reached. If no witness reaches it within ${{ parameters.detection_threshold - parameters.isolated_for }}, approval for a failover will be requested.
+              message: ${{ parameters.primary }} cannot be reached. If no witness reaches it within ${{ remaining }}, approval for a failover will be requested.
           # A failure of Selfheal's own link must not cause a failover.
           - id: ask_witnesses
             title: Wait for a witness to reach the primary
             call:
               runbook: failover_witnesses
-              with: { brokers: primary_servers, other_brokers: secondary_servers, period: parameters.detection_threshold - parameters.isolated_for }
+              with: { brokers: primary_servers, other_brokers: secondary_servers, period: remaining }
           - if: steps.ask_witnesses.outcome == 'not_needed'
             then: [finish: &reachable { outcome: not_needed, severity: warning, message: "A witness reaches ${{ parameters.primary }}. No failover." }]
         else:
@@ -139,7 +140,9 @@ steps:
       - id: ask_cto
         title: Fail over to the secondary and lose the unmirrored records?
         when: "!found.tolerated"
-        approve: { message: "${{ question }}\nFence it and fail over to ${{ parameters.secondary }}, and accept this loss? Returning needs a failback.", from: [role:cto], timeout: 15m, on_timeout: refused, channels: [oncall] }
+        approve:
+          { message: "${{ question }}\nFence it and fail over to ${{ parameters.secondary }}, and accept this loss? Returning needs a failback.",
+            from: [role:cto], timeout: 15m, on_timeout: refused, channels: [oncall] }
       - id: ask_eng_vp
         title: Fail over to the secondary and move its consumers in stages?
         when: found.tolerated && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
@@ -152,7 +155,9 @@ steps:
       - id: ask_on_call
         title: Fail over to the secondary?
         when: found.tolerated && !steps.ask_eng_vp.succeeded
-        approve: { message: "${{ question }}\nFence it and fail over to ${{ parameters.secondary }}? Returning needs a failback.", from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
+        approve:
+          { message: "${{ question }}\nFence it and fail over to ${{ parameters.secondary }}? Returning needs a failback.",
+            from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
 
   - title: Fence the primary
     steps:
@@ -208,8 +213,7 @@ steps:
           with: { action: "'unfence'", datacenter: parameters.secondary, brokers: secondary_servers, site_folder: parameters.site_folder }
       - id: switch_clients
         title: Switch the consumers, and then the producers
-        # selfheal: allow RB0412 because producers must move even if a consumer cannot be restarted
-        for_each: { as: stage, in: stages, keep_going: true }
+        for_each: { as: stage, in: stages }
         steps:
           - id: write_key
             title: Write the clients' key
@@ -219,7 +223,7 @@ steps:
             call:
               runbook: failover_clients
               with:
-                { action: "'switch'", clients: "string(stage[0])", previous_share: "int(stage[1])", share: "int(stage[2])",
+                { action: "'switch'", clients: "string(stage[0])", previous_share: "int(stage[1])", share: "int(stage[2])", skip_unreachable: "true",
                   datacenter: parameters.secondary, bootstrap_servers: secondary_servers, site_folder: parameters.site_folder }
           - when: int(stage[2]) < 100
             pause: parameters.share_pause
@@ -255,7 +259,11 @@ finally:
         call:
           runbook: failover_fence
           with: { action: "'unfence'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
-        if_failed: [notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}. Unless another failover needs the fence, run builtin:failover_fence with action=unfence." }]
+        if_failed:
+          - notify:
+              channels: [oncall]
+              severity: critical
+              message: "The rollback is incomplete: ${{ run.reason }}. Unless another failover needs the fence, run builtin:failover_fence with action=unfence."
       - id: mirror_again
         when: steps.stop_mirroring.outcome != ''
         call: { runbook: failover_mirror, with: { action: "'start'", datacenter: parameters.secondary } }

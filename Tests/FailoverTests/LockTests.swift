@@ -7,7 +7,9 @@ import Testing
 
 /// Runs the `selfheal failover` commands against real Consul and real etcd.
 @Suite struct LockTests {
-    /// A failover whose two changes append to a file. The first waits for the file `go`, and the second fails while
+    /// A failover whose two changes append to a file.
+    ///
+    /// The first waits for the file `go`, and the second fails while
     /// the file `broken` exists.
     private static let failover = """
         runbook: move

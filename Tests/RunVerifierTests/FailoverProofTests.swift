@@ -18,7 +18,7 @@ import Testing
     private static let lock = "every change is sent between 'take_lock'"
 
     private static func report(on text: String, faults: Int, crashes: Int = 0) throws -> VerificationReport {
-        let loader = RunbookLoader(knowsZone: { _ in false }) { path in
+        let loader = RunbookLoader { path in
             (try? Prover.shipped(String(path.dropLast(".yaml".count)))).map { SourceFile(path: path, text: $0) }
         }
         let checked = CheckedRunbook(YAMLDocument.parse(SourceFile(path: "runbook.yaml", text: text)), loader: loader)

@@ -32,7 +32,9 @@ package struct Handover: Hashable, Sendable, Codable {
     package var groups: [String: Group]
     /// Whether producers were writing to the other cluster, so that they are expected here.
     package var expectsWrites: Bool
-    /// The records of the other cluster that never arrived. It is set when the mirror back is positioned.
+    /// The records of the other cluster that never arrived.
+    ///
+    /// It is set when the mirror back is positioned.
     package var uncopied: Uncopied?
 
     package init(

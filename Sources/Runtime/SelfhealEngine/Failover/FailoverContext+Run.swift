@@ -14,7 +14,9 @@ extension FailoverContext {
     /// Reads the store, or returns `nil` if there is none.
     package typealias Reader = @Sendable (_ key: String) async -> String?
 
-    /// Creates the context of a run. The plan's settings, which the run keeps, override the configuration's.
+    /// Creates the context of a run.
+    ///
+    /// The plan's settings, which the run keeps, override the configuration's.
     package init(of binding: RunBinding, _ configuration: SelfhealConfiguration, reading read: @escaping Reader) {
         let texts =
             configuration.settings.map { ($0.name.value, $0.value.value) }

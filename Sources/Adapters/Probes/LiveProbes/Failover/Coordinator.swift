@@ -164,7 +164,9 @@ struct Coordinator {
 
     // MARK: Writing
 
-    /// Reads both keys and writes the decision. After a write that failed or whose response was lost, it reads again.
+    /// Reads both keys and writes the decision.
+    ///
+    /// After a write that failed or whose response was lost, it reads again.
     private func update(
         _ key: String,
         guardedBy other: String,
@@ -203,7 +205,9 @@ struct Coordinator {
         throw FailoverProblem("\(self.settings.url) did not accept the write of \(self.path(key)): \(reason ?? "")")
     }
 
-    /// Returns `nil` if the write was accepted, and otherwise the reason. The index of a key that does not exist is 0.
+    /// Returns `nil` if the write was accepted, and otherwise the reason.
+    ///
+    /// The index of a key that does not exist is 0.
     private func transact(
         _ key: String,
         _ value: String?,
