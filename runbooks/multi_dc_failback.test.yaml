@@ -152,6 +152,15 @@ cases:
       - { row: releasing it hangs, commands: [{ step: release_lock, hangs: always }] }
     expect: { outcome: escalated, avoids: [unfence_secondary, give_lock_back], reason: keeps the lock }
 
+  - case: a retry after the handover goes only forward
+    answers: [{ ssh: [is-fenced, east], from: 1s, exit_status: 1 }, { failover: west, from: 1s, handed_over: true, caught_up: false, missing_records: 5 }]
+    table:
+      - { row: the primary is open, expect: { outcome: succeeded } }
+      - { row: it is denied, people: { ada: { answer: deny }, vera: { answer: deny } }, expect: { outcome: escalated, reason: Still unfinished } }
+      - { row: no one answers, people: { ada: { answer: never }, vera: { answer: never } }, expect: { outcome: escalated } }
+      - { row: the fence is gone, answers: [{ ssh: [is-fenced, west], from: 1s, exit_status: 1 }], expect: { outcome: escalated, commands: [] } }
+    expect: { avoids: [unfence_secondary, give_lock_back] }
+
   - case: it is no success unless the applications work and the mirror follows
     table:
       - { row: a group has not resumed, answers: [{ takeover: east, from: 1s, resumed: false }], expect: { reason: "have not resumed: billing" } }
@@ -161,3 +170,4 @@ cases:
 cannot_be_walked:
   - { step: ask_eng_vp, on: refused, because: a mirror counts as caught up only if the consumers' lag is known }
   - { step: switch_clients, on: skipped, because: its list is never empty }
+  - { step: may_we_finish, on: refused, because: the check of the fence before it reads the same result }

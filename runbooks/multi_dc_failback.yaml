@@ -64,10 +64,11 @@ define:
   copied: steps.catch_up.results[0]
   drained: steps.drain.results[0]
   has_all_offsets: result.measured && size(result.groups_without_checkpoint) == 0
+  is_retry: found.handed_over              # the primary may be open, so the only way is forward
   stages: "(steps.ask_eng_vp.succeeded ? [[0, 10], [10, 50], [50, 100]] : [[0, 100]]).map(s, [dyn('consumers'), s[0], s[1]]) + [[dyn('producers'), 0, 100]]"
 
 report_to: [oncall]
-if_failed: { escalate: "No failback to ${{ parameters.primary }}: ${{ run.reason }}", severity: warning }
+if_failed: { escalate: "${{ steps.assess.succeeded && is_retry ? 'Still unfinished: the' : 'No' }} failback to ${{ parameters.primary }}: ${{ run.reason }}", severity: warning }
 steps:
   - title: Check the clusters
     steps:
@@ -81,10 +82,12 @@ steps:
       - title: Check that every witness reaches the primary
         call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers, expect: "'reachable'" } }
       - id: is_fenced
-        title: Check that the primary is still fenced
+        title: Check that the inactive cluster is still fenced
         call:
           runbook: failover_fence
-          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+          with:
+            { action: "'check'", datacenter: "is_retry ? parameters.secondary : parameters.primary",
+              brokers: "is_retry ? secondary_servers : primary_servers", site_folder: parameters.site_folder }
       - title: Check that the secondary can be fenced
         call: { runbook: failover_fence, with: { datacenter: parameters.secondary, brokers: secondary_servers, site_folder: parameters.site_folder } }
       - title: Check that the mirror back can be controlled
@@ -96,8 +99,19 @@ steps:
           runbook: failover_clients
           with: { clients: "'all'", datacenter: parameters.primary, bootstrap_servers: primary_servers, site_folder: parameters.site_folder }
 
+  - id: may_we_finish
+    title: Finish the failback?
+    when: is_retry
+    approve:
+      message: A failback stopped halfway, and ${{ parameters.secondary }} is fenced. Move the remaining clients to ${{ parameters.primary }}, all at once?
+      from: [role:on_call, role:eng_vp]
+      timeout: 2h
+      on_timeout: refused
+      channels: [oncall]
+
   - title: Copy back
-    steps:
+    if: "!is_retry"
+    then:
       - id: may_we_begin
         title: Start copying back?
         approve:
@@ -126,7 +140,8 @@ steps:
         timeout: parameters.copy_time
 
   - title: Pause the producers
-    steps:
+    if: "!is_retry"
+    then:
       - id: ask_eng_vp
         title: Move the consumers in stages?
         when: copied.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
@@ -272,4 +287,4 @@ finally:
       - id: give_lock_back
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
       - when: steps.unfence_secondary.succeeded
-        notify: { channels: [oncall], severity: warning, message: "The failback was rolled back. ${{ parameters.secondary }} is not fenced, and this run has released the lock." }
+        notify: { channels: [oncall], severity: warning, message: "The failback was rolled back: the fence is removed from ${{ parameters.secondary }}, and this run has released the lock." }

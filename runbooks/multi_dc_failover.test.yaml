@@ -181,6 +181,14 @@ cases:
       - { row: releasing it hangs, commands: [{ step: release_lock, hangs: always }] }
     expect: { outcome: escalated, avoids: [unfence_primary, give_lock_back], reason: stopped halfway }
 
+  - case: a retry after the handover goes only forward
+    answers: [{ ssh: can-reach, from: 1s }, { failover: east, from: 1s, source_serving: true, handed_over: true }]
+    table:
+      - { row: the primary has returned, expect: { outcome: succeeded } }
+      - { row: it fails again, commands: [{ step: canary, fails: always }], expect: { outcome: escalated } }
+      - { row: the fence is gone, answers: [{ ssh: [is-fenced, east], from: 1s, exit_status: 1 }], expect: { outcome: escalated, commands: [] } }
+    expect: { avoids: [unfence_primary, give_lock_back] }
+
   - case: it is no success unless the applications work
     table:
       - row: a group has not resumed
@@ -195,3 +203,4 @@ cannot_be_walked:
   - { step: ask_on_call, on: refused, because: *known }
   - { step: ask_on_call_again, on: refused, because: the gate before it reads the same results }
   - { step: switch_clients, on: skipped, because: its list is never empty }
+  - { step: check_that_every_witness_reaches_the_primary, on: refused, because: the condition around it reads the same result }

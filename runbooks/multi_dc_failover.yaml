@@ -67,16 +67,19 @@ define:
   primary_servers: primary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
   secondary_servers: secondary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
   remaining: parameters.detection_threshold - parameters.isolated_for
+  is_retry: steps.assess.results[0].handed_over   # the secondary may be open, so the only way is forward
   is_outage: "!steps.assess.results[0].source_serving"
   found: steps.measure.results[0]
   fenced: steps.measure_again.results[0]
   findings: "([found.loss] + (found.risks + unready).map(r, 'Risk: ' + r) + found.notes).join('\\n')"
-  question: "parameters.primary + ' has been isolated for more than ' + string(parameters.detection_threshold) + '.\\n' + findings"
+  situation: "is_retry ? ' was fenced by a failover that stopped halfway' : ' has been isolated for more than ' + string(parameters.detection_threshold)"
+  fence_it: "is_retry ? 'Keep it fenced' : 'Fence it'"
+  question: "parameters.primary + situation + '.\\n' + findings"
   late: "parameters.primary + ' is fenced, but the loss has grown beyond the approved one. No cluster gets writes now.\\n' + fenced.loss"
   stages: "(steps.ask_eng_vp.succeeded ? [[0, 10], [10, 50], [50, 100]] : [[0, 100]]).map(s, [dyn('consumers'), s[0], s[1]]) + [[dyn('producers'), 0, 100]]"
 
 report_to: [oncall]
-if_failed: { escalate: "No failover of ${{ parameters.primary }}: ${{ run.reason }}" }
+if_failed: { escalate: "${{ steps.assess.succeeded && is_retry ? 'Still unfinished: the' : 'No' }} failover of ${{ parameters.primary }}: ${{ run.reason }}" }
 steps:
   - title: Check the clusters
     steps:
@@ -86,7 +89,7 @@ steps:
         timeout: 1m
       - set: { blocked: "''.split('')", unready: "''.split('')" }
       - title: Has Selfheal lost the primary?
-        if: is_outage
+        if: is_outage && !is_retry
         then:
           - when: parameters.isolated_for < parameters.detection_threshold
             notify:
@@ -103,10 +106,13 @@ steps:
             then: [finish: &reachable { outcome: not_needed, severity: warning, message: "A witness reaches ${{ parameters.primary }}. No failover." }]
         else:
           - title: Check that every witness reaches the primary
+            when: "!is_retry"
             call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers, expect: "'reachable'" } }
             if_failed: [set: { blocked: "blocked + [run.reason]" }]
       - title: Check that the primary can be fenced
-        call: { runbook: failover_fence, with: { datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder } }
+        call:
+          runbook: failover_fence
+          with: { action: "is_retry ? 'check' : 'ready'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
         if_failed: [set: { blocked: "blocked + [run.reason]" }]
       - title: Check that the mirror can be stopped
         call: { runbook: failover_mirror, with: { datacenter: parameters.secondary } }
@@ -124,7 +130,7 @@ steps:
         ensure: size(found.obstacles + blocked) == 0
         else: "${{ parameters.secondary }} cannot take over from ${{ parameters.primary }}:\n${{ (found.obstacles + blocked + found.risks + unready).join('\\n') }}"
       - title: Is this only a check?
-        if: "!is_outage"
+        if: "!is_outage && !is_retry"
         then:
           - title: No risk was found
             ensure: size(found.risks + unready) == 0
@@ -141,13 +147,13 @@ steps:
         title: Fail over to the secondary and lose the unmirrored records?
         when: "!found.tolerated"
         approve:
-          { message: "${{ question }}\nFence it and fail over to ${{ parameters.secondary }}, and accept this loss? Returning needs a failback.",
+          { message: "${{ question }}\n${{ fence_it }} and fail over to ${{ parameters.secondary }}, and accept this loss? Returning needs a failback.",
             from: [role:cto], timeout: 15m, on_timeout: refused, channels: [oncall] }
       - id: ask_eng_vp
         title: Fail over to the secondary and move its consumers in stages?
         when: found.tolerated && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
         approve:
-          message: "${{ question }}\nConsumers are ${{ found.consumer_lag_seconds }} s behind. Fence it, and move them in three stages, ${{ parameters.share_pause }} apart?"
+          message: "${{ question }}\nConsumers are ${{ found.consumer_lag_seconds }} s behind. ${{ fence_it }}, and move them in three stages, ${{ parameters.share_pause }} apart?"
           from: [role:eng_vp]
           timeout: 15m
           on_timeout: refused
@@ -156,11 +162,12 @@ steps:
         title: Fail over to the secondary?
         when: found.tolerated && !steps.ask_eng_vp.succeeded
         approve:
-          { message: "${{ question }}\nFence it and fail over to ${{ parameters.secondary }}? Returning needs a failback.",
+          { message: "${{ question }}\n${{ fence_it }} and fail over to ${{ parameters.secondary }}? Returning needs a failback.",
             from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
 
   - title: Fence the primary
-    steps:
+    if: "!is_retry"
+    then:
       - id: take_lock
         title: Take the failover lock
         run: { local: true, command: [selfheal, failover, lock, "${{ parameters.primary }}"], effect: changes }
@@ -195,10 +202,11 @@ steps:
         run: { local: true, command: [selfheal, failover, hand-over, "${{ parameters.primary }}", "${{ parameters.secondary }}"], effect: changes }
         timeout: 5m
         retry: { attempts: 3, initial: 2s }
-      - id: canary
-        title: Write and read a test record in the secondary
-        run: { local: true, command: [selfheal, kafka, canary, "${{ secondary_brokers[0].name }}"], effect: changes, repeat: safe }
-        retry: { attempts: 3, initial: 5s }
+
+  - id: canary
+    title: Write and read a test record in the secondary
+    run: { local: true, command: [selfheal, kafka, canary, "${{ secondary_brokers[0].name }}"], effect: changes, repeat: safe }
+    retry: { attempts: 3, initial: 5s }
 
   - title: Move the clients
     if_failed:
@@ -271,4 +279,4 @@ finally:
       - id: give_lock_back
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
       - when: steps.unfence_primary.succeeded
-        notify: { channels: [oncall], severity: warning, message: "The failover was rolled back. ${{ parameters.primary }} is not fenced, and this run has released the lock." }
+        notify: { channels: [oncall], severity: warning, message: "The failover was rolled back: the fence is removed from ${{ parameters.primary }}, and this run has released the lock." }

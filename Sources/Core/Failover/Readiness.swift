@@ -136,7 +136,8 @@ package struct Readiness {
         return Risk(
             .stoppedMirror,
             [],
-            "The last heartbeat of \(self.mirror) is \(age.rounded) old; it is not running."
+            "The last heartbeat of \(self.mirror) is at least \(age.rounded) old; it is not running, "
+                + "or its alias for \(self.direction.source) is not \(self.direction.sourceAlias)."
         )
     }
 

@@ -106,8 +106,10 @@ struct FailoverCommandLine: AsyncParsableCommand {
         let found = await site.assess(isReturn ? forward.reversed : forward, isReturn: isReturn)
         let (direction, obstacles) = (found.direction, found.obstacles.map(\.text))
         // The mirror back runs only during a failback, which holds the lock.
-        let isCopying = !isReturn || found.lock != nil
-        let problems = found.risks.filter { isCopying || !$0.kind.concernsCopying }.map(\.text)
+        let isCopying = (!isReturn || found.lock != nil) && !found.isHandedOver
+        let problems =
+            (found.isSourceServing ? [] : ["No broker of \(direction.source) can be reached."])
+            + found.risks.filter { isCopying || !$0.kind.concernsCopying }.map(\.text)
         let loss = isCopying ? found.loss : nil
         let notes = [found.note, found.uncopied?.text(of: direction.target)].compactMap { $0 }
         switch self.format {
@@ -117,8 +119,12 @@ struct FailoverCommandLine: AsyncParsableCommand {
                 !obstacles.isEmpty
                 ? "cannot start"
                 : problems.isEmpty ? "has no known problem" : "has \(problems.count.counted("problem"))"
+            let headline =
+                found.isHandedOver
+                ? "A \(move) to \(direction.target) is running or has stopped halfway. Clients may be using it."
+                : "\(direction.source) is active. A \(move) to \(direction.target) \(state)."
             let lines =
-                ["\(direction.source) is active. A \(move) to \(direction.target) \(state)."]
+                [headline]
                 + (obstacles + problems).map { "- \($0)" } + (loss.map { [$0.text] } ?? []) + notes
                 + [
                     "The witnesses, the fence and the clients are checked by: selfheal run builtin:multi_dc_\(move) --dry-run"

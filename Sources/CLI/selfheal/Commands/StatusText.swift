@@ -34,10 +34,14 @@ struct StatusText {
             let runbook = problem.source == "run" ? nil : problem.runbook
             let head =
                 "\(problem.id)  \(problem.severity), \(self.age(of: problem.since)): \(cluster)"
-                + "\(runbook.map { "\($0): " } ?? "")\(problem.summary.printable)"
+                + "\(runbook.map { "\($0): " } ?? "")\(problem.summary.replacing("\n", with: " ").printable)"
             let lead = Self.leads[problem.state] ?? problem.state
             let close = problem.isClosable && problem.state == "needs_operator"
-            return [head, Self.indent + lead + (problem.detail.isEmpty ? "" : ": \(problem.detail.printable)")]
+            return [
+                head,
+                Self.indent + lead
+                    + (problem.detail.isEmpty ? "" : ": \(problem.detail.replacing("\n", with: " ").printable)"),
+            ]
                 + (close ? ["\(Self.indent)When it is dealt with: selfheal close \(problem.id)"] : [])
         }
         return lines + self.remainder(self.problemCount - listed.count)

@@ -109,7 +109,7 @@ extension MonitorMachine {
             // Another monitor has the runbooks that span clusters.
             return self.label == nil
                 ? "no watched runbook has a condition on \(subject)"
-                : "no runbook of this cluster alone has a condition on \(subject); 'selfheal why' shows whether a failover has"
+                : "no runbook of this cluster alone has a condition on \(subject); 'selfheal why' shows whether a failover will start"
         }
         if let blind = runbooks.first(where: { !$0.silences.isEmpty }),
             nodes.contains(where: { self.health(of: $0) == .unknown })

@@ -60,7 +60,7 @@ extension RetryPreview {
     }
 
     fileprivate static func limited(_ lines: [String]) -> [String] {
-        lines.prefix(self.lineLimit).map(\.printable)
+        lines.prefix(self.lineLimit).map { $0.replacing("\n", with: " ").printable }
             + (lines.count > self.lineLimit ? ["and \(lines.count - self.lineLimit) more"] : [])
     }
 }

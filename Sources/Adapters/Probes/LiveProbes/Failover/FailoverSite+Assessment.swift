@@ -11,6 +11,8 @@ package struct Assessment: Sendable {
     package let direction: Direction
     /// The holder of the lock.
     package var lock: String?
+    /// Whether the holder of the lock has handed over under it, so that clients may be writing to the target.
+    package var isHandedOver = false
     /// The cluster that the coordinator names as active.
     package var active: String?
     /// The reasons that the move cannot work, or could leave two writers.
@@ -43,6 +45,12 @@ extension FailoverSite {
             let remedy = "Give them a unix_user, a token, a certificate, an OIDC subject or a Slack id under 'people'."
             found.risks.append(Risk(.approvers, absent, "Approvers who cannot sign in: \(absent.shortList). \(remedy)"))
         }
+        if found.lock == nil, let named = try? await self.coordinator.datacenter(in: "producers"),
+            named != found.active ?? direction.source
+        {
+            let text = "The key 'producers' names \(named), which is not active. Both clusters may be getting writes."
+            found.risks.append(Risk(.coordinator, [named], text))
+        }
         var source: MirroredCluster?
         var sourceProblem = ""
         do throws(FailoverProblem) {
@@ -69,22 +77,37 @@ extension FailoverSite {
     /// Returns the source's handover.
     private func readCoordinator(into found: inout Assessment) async -> Handover? {
         do throws(FailoverProblem) {
-            found.lock = try await self.coordinator.read("lock")?.value.printable
+            let entry = try await self.coordinator.read("lock")
+            found.lock = entry?.value.printable
             found.active = try await self.active()
-            if let lock = found.lock, lock != self.context.holder {
-                let text =
-                    "The failover lock is held by \(lock). If that run has ended, retry it; if it cannot continue, "
-                    + "run 'selfheal failover unlock --holder \(lock)'."
-                found.obstacles.append(Risk(.coordinator, [lock], text))
-            } else if found.lock == nil, let active = found.active, active != found.direction.source {
-                let text = "\(found.direction.source) is not the active datacenter; the coordinator names \(active)."
-                found.obstacles.append(Risk(.coordinator, [active], text))
+            if let entry {
+                let handover = try await self.coordinator.handover(to: found.direction.target)
+                found.isHandedOver = handover?.token == entry.index
+            }
+            if let obstacle = try await self.coordinatorObstacle(in: found) {
+                found.obstacles.append(obstacle)
             }
             return try await self.coordinator.handover(to: found.direction.source)
         } catch {
             found.obstacles.append(Risk(.coordinator, [], "\(error.message)."))
             return nil
         }
+    }
+
+    private func coordinatorObstacle(in found: Assessment) async throws(FailoverProblem) -> Risk? {
+        let source = found.direction.source
+        if let lock = found.lock {
+            let text =
+                "The failover lock is held by \(lock). If that run has ended, retry it or its last retry; if it cannot "
+                + "continue, run 'selfheal failover unlock --holder \(lock)'."
+            return lock == self.context.holder ? nil : Risk(.coordinator, [lock], text)
+        }
+        if let active = found.active, active != source {
+            let text = "\(source) is not the active datacenter; the coordinator names \(active)."
+            return Risk(.coordinator, [active], text)
+        }
+        let text = "The run that this one retries no longer has the lock, so its steps do not count. Start a new run."
+        return self.context.inheritsLock ? Risk(.coordinator, [], text) : nil
     }
 
     private func compare(

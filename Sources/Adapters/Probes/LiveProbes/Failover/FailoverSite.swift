@@ -13,6 +13,8 @@ package struct FailoverContext: Sendable {
     package var settings: Result<FailoverSettings, FailoverSettings.Invalid>
     /// The name under which the lock is taken, or `nil` for a caller that only reads.
     package var holder: String?
+    /// Whether the caller is a retry that skips taking the lock, because the holder took it.
+    package var inheritsLock = false
     /// Returns the daemon's last measurement of a cluster.
     package var measurement: @Sendable (_ source: String) async -> Measurement? = { _ in nil }
     /// Returns the approvers that the runbook needs and that cannot sign in, such as `role:cto`.

@@ -22,6 +22,7 @@ extension LiveProbeRunner {
                 ? try await site.takeover(direction)
                 : Self.facts(
                     of: await site.assess(direction, isReturn: call["purpose"] == "failback"),
+                    for: site.context.holder,
                     approvedLoss: call["approved_loss"].flatMap { Int64($0) }
                 )
             facts["answered"] = .bool(true)
@@ -33,9 +34,10 @@ extension LiveProbeRunner {
         }
     }
 
-    private static func facts(of found: Assessment, approvedLoss: Int64?) -> [String: Fact] {
+    private static func facts(of found: Assessment, for holder: String?, approvedLoss: Int64?) -> [String: Fact] {
         var facts: [String: Fact] = [
             "source_serving": .bool(found.isSourceServing),
+            "handed_over": .bool(found.isHandedOver && found.lock == holder),
             "obstacles": .strings(found.obstacles.map(\.text)),
             "risks": .strings(found.risks.map(\.text)),
             "site_risks": .strings(found.risks.filter { !$0.kind.concernsCopying }.map(\.text)),

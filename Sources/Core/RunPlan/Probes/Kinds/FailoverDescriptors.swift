@@ -27,6 +27,7 @@ extension ProbeDescriptor {
         fields: [
             .answered,
             ProbeField("source_serving", .bool, "Whether Selfheal reaches a broker of the source."),
+            ProbeField("handed_over", .bool, "Whether the run that this one retries has handed over to the target."),
             ProbeField(
                 "obstacles",
                 .list(.string),
@@ -70,13 +71,15 @@ extension ProbeDescriptor {
     )
 
     /// A healthy pair, and each result that leads elsewhere, with the source serving and lost.
+    ///
+    /// None has `handed_over`, because the verifier's model begins before a first run.
     private static var failoverSamples: [[String: Fact]] {
         let healthy: [String: Fact] = [
             "source_serving": .bool(true), "obstacles": .strings([]), "risks": .strings([]), "site_risks": .strings([]),
             "notes": .strings([]), "loss": .string("0 records are known to be missing."), "missing_records": .int(0),
             "estimated_records": .int(0), "tolerated": .bool(true), "allowance": .int(0), "covered": .bool(true),
             "measured": .bool(true), "caught_up": .bool(true), "groups_without_checkpoint": .strings([]),
-            "consumer_lag_seconds": .int(0),
+            "consumer_lag_seconds": .int(0), "handed_over": .bool(false),
         ]
         let risk = Fact.strings(["A group has no checkpoint."])
         let variants: [[String: Fact]] = [
