@@ -158,7 +158,7 @@ cases:
       - { row: the primary is open, expect: { outcome: succeeded } }
       - { row: it is denied, people: { ada: { answer: deny }, vera: { answer: deny } }, expect: { outcome: escalated, reason: Still unfinished } }
       - { row: no one answers, people: { ada: { answer: never }, vera: { answer: never } }, expect: { outcome: escalated } }
-      - { row: the fence is gone, answers: [{ ssh: [is-fenced, west], from: 1s, exit_status: 1 }], expect: { outcome: escalated, commands: [] } }
+      - { row: the fence is gone, answers: [{ ssh: [is-fenced, west], from: 1s, exit_status: 1 }], expect: { outcome: escalated, commands: [engine: selfheal failover lock west] } }
     expect: { avoids: [unfence_secondary, give_lock_back] }
 
   - case: it is no success unless the applications work and the mirror follows
@@ -170,4 +170,6 @@ cases:
 cannot_be_walked:
   - { step: ask_eng_vp, on: refused, because: a mirror counts as caught up only if the consumers' lag is known }
   - { step: switch_clients, on: skipped, because: its list is never empty }
-  - { step: may_we_finish, on: refused, because: the check of the fence before it reads the same result }
+  - { step: is_fenced, on: refused, because: &known the probe has either all results or an obstacle }
+  - { step: may_we_begin, on: refused, because: *known }
+  - { step: may_we_finish, on: refused, because: *known }

@@ -42,18 +42,20 @@ assume:
   summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
 properties:
   - exclusive:
-      the secondary accepts writes: { initially: true, until: fence_secondary, from: unfence_secondary }
+      the secondary accepts writes: { initially: true, until: [fence_secondary, was_fenced], from: unfence_secondary }
       the primary accepts writes: { from: [open_primary, switch_clients] }
   - exclusive:                             # with the identity policy, both together are a replication loop
       the mirror copies back: { from: copy_back, until: stop_copying_back }
       the mirror copies forward: { from: mirror_forward }
-  - every_change: { after: may_we_begin }
+  - every_change: { after: [may_we_begin, may_we_finish] }
   - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
   - before: { first: [is_fenced, position_mirror_back], then: copy_back }
   - before: { first: [catch_up, may_producers_stop], then: fence_secondary }
   - before: { first: fence_secondary, then: [drain, stop_copying_back] }
   - before: { first: stop_copying_back, then: apply_offsets }
-  - before: { first: apply_offsets, then: [open_primary, switch_clients] }
+  - exclusive:                             # a retry reaches was_fenced only after an earlier run's apply_offsets
+      the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
+      clients use the primary: { from: [open_primary, switch_clients] }
   - before: { first: position_mirror_forward, then: mirror_forward }
   - possible: { ends: succeeded }
 
@@ -82,12 +84,11 @@ steps:
       - title: Check that every witness reaches the primary
         call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers, expect: "'reachable'" } }
       - id: is_fenced
-        title: Check that the inactive cluster is still fenced
+        title: Check that the primary is still fenced
+        when: "!is_retry"
         call:
           runbook: failover_fence
-          with:
-            { action: "'check'", datacenter: "is_retry ? parameters.secondary : parameters.primary",
-              brokers: "is_retry ? secondary_servers : primary_servers", site_folder: parameters.site_folder }
+          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
       - title: Check that the secondary can be fenced
         call: { runbook: failover_fence, with: { datacenter: parameters.secondary, brokers: secondary_servers, site_folder: parameters.site_folder } }
       - title: Check that the mirror back can be controlled
@@ -99,21 +100,11 @@ steps:
           runbook: failover_clients
           with: { clients: "'all'", datacenter: parameters.primary, bootstrap_servers: primary_servers, site_folder: parameters.site_folder }
 
-  - id: may_we_finish
-    title: Finish the failback?
-    when: is_retry
-    approve:
-      message: A failback stopped halfway, and ${{ parameters.secondary }} is fenced. Move the remaining clients to ${{ parameters.primary }}, all at once?
-      from: [role:on_call, role:eng_vp]
-      timeout: 2h
-      on_timeout: refused
-      channels: [oncall]
-
-  - title: Copy back
-    if: "!is_retry"
-    then:
+  - title: Ask for approval, and take the lock
+    steps:
       - id: may_we_begin
         title: Start copying back?
+        when: "!is_retry"
         approve:
           message: |-
             ${{ parameters.primary }} is reachable and still fenced.
@@ -124,9 +115,22 @@ steps:
           timeout: 2h
           on_timeout: refused
           channels: [oncall]
+      - id: may_we_finish
+        title: Finish the failback?
+        when: is_retry
+        approve:
+          message: A failback from ${{ parameters.secondary }} stopped halfway. Move the remaining clients to ${{ parameters.primary }}, all at once?
+          from: [role:on_call, role:eng_vp]
+          timeout: 2h
+          on_timeout: refused
+          channels: [oncall]
       - id: take_lock
         title: Take the failover lock
         run: { local: true, command: [selfheal, failover, lock, "${{ parameters.secondary }}"], effect: changes }
+
+  - title: Copy back
+    if: "!is_retry"
+    then:
       - id: position_mirror_back
         title: Make the mirror back copy only the records written since the failover
         run: { local: true, command: [selfheal, failover, position-mirror, "${{ parameters.secondary }}", "${{ parameters.primary }}"], effect: changes }
@@ -196,6 +200,12 @@ steps:
         run: { local: true, command: [selfheal, failover, hand-over, "${{ parameters.secondary }}", "${{ parameters.primary }}"], effect: changes }
         timeout: 5m
         retry: { attempts: 3, initial: 2s }
+    else:
+      - id: was_fenced
+        title: Check that the fence of the earlier run still holds
+        call:
+          runbook: failover_fence
+          with: { action: "'check'", datacenter: parameters.secondary, brokers: secondary_servers, site_folder: parameters.site_folder }
 
   - title: Move the clients
     if_failed:
@@ -268,7 +278,7 @@ steps:
 # Until the primary is opened, no client has written to it. A step that fails here does not keep the lock taken.
 finally:
   - title: Must the run be rolled back?
-    if: steps.take_lock.outcome != '' && steps.open_primary.outcome == ''
+    if: steps.take_lock.outcome != '' && steps.open_primary.outcome == '' && !is_retry
     then:
       - id: unfence_secondary
         when: steps.fence_secondary.outcome != ''

@@ -186,7 +186,7 @@ cases:
     table:
       - { row: the primary has returned, expect: { outcome: succeeded } }
       - { row: it fails again, commands: [{ step: canary, fails: always }], expect: { outcome: escalated } }
-      - { row: the fence is gone, answers: [{ ssh: [is-fenced, east], from: 1s, exit_status: 1 }], expect: { outcome: escalated, commands: [] } }
+      - { row: the fence is gone, answers: [{ ssh: [is-fenced, east], from: 1s, exit_status: 1 }], expect: { outcome: escalated, commands: [engine: selfheal failover lock east] } }
     expect: { avoids: [unfence_primary, give_lock_back] }
 
   - case: it is no success unless the applications work

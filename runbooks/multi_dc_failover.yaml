@@ -55,12 +55,14 @@ assume:
   summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
 properties:
   - exclusive:
-      the primary accepts writes: { initially: true, until: fence_primary, from: unfence_primary }
+      the primary accepts writes: { initially: true, until: [fence_primary, was_fenced], from: unfence_primary }
       the secondary accepts writes: { from: [open_secondary, switch_clients] }
   - every_change: { after: [ask_on_call, ask_cto, ask_eng_vp] }
   - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
   - before: { first: stop_mirroring, then: apply_offsets }
-  - before: { first: apply_offsets, then: [open_secondary, switch_clients] }
+  - exclusive:                             # a retry reaches was_fenced only after an earlier run's apply_offsets
+      the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
+      clients use the secondary: { from: [open_secondary, switch_clients] }
   - possible: { ends: succeeded }
 
 define:
@@ -110,9 +112,7 @@ steps:
             call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers, expect: "'reachable'" } }
             if_failed: [set: { blocked: "blocked + [run.reason]" }]
       - title: Check that the primary can be fenced
-        call:
-          runbook: failover_fence
-          with: { action: "is_retry ? 'check' : 'ready'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+        call: { runbook: failover_fence, with: { datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder } }
         if_failed: [set: { blocked: "blocked + [run.reason]" }]
       - title: Check that the mirror can be stopped
         call: { runbook: failover_mirror, with: { datacenter: parameters.secondary } }
@@ -141,7 +141,7 @@ steps:
                 ${{ parameters.primary }} is serving, and ${{ parameters.secondary }} is ready to take over. ${{ findings }}
                 Expected time without writes: ${{ parameters.detection_threshold + settings.restart_time }}, plus the time that the approvers take. Not checked: writing offsets, topics and the canary record.
 
-  - title: Ask for approval
+  - title: Ask for approval, and take the lock
     steps:
       - id: ask_cto
         title: Fail over to the secondary and lose the unmirrored records?
@@ -164,13 +164,13 @@ steps:
         approve:
           { message: "${{ question }}\n${{ fence_it }} and fail over to ${{ parameters.secondary }}? Returning needs a failback.",
             from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
+      - id: take_lock
+        title: Take the failover lock
+        run: { local: true, command: [selfheal, failover, lock, "${{ parameters.primary }}"], effect: changes }
 
   - title: Fence the primary
     if: "!is_retry"
     then:
-      - id: take_lock
-        title: Take the failover lock
-        run: { local: true, command: [selfheal, failover, lock, "${{ parameters.primary }}"], effect: changes }
       - id: confirm
         title: Check that the primary is still isolated
         call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers } }
@@ -202,6 +202,12 @@ steps:
         run: { local: true, command: [selfheal, failover, hand-over, "${{ parameters.primary }}", "${{ parameters.secondary }}"], effect: changes }
         timeout: 5m
         retry: { attempts: 3, initial: 2s }
+    else:
+      - id: was_fenced
+        title: Check that the fence of the earlier run still holds
+        call:
+          runbook: failover_fence
+          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
 
   - id: canary
     title: Write and read a test record in the secondary
@@ -260,7 +266,7 @@ steps:
 # Until the secondary is opened, only the primary has all records. A step that fails here does not keep the lock taken.
 finally:
   - title: Must the run be rolled back?
-    if: steps.take_lock.outcome != '' && steps.open_secondary.outcome == ''
+    if: steps.take_lock.outcome != '' && steps.open_secondary.outcome == '' && !is_retry
     then:
       - id: unfence_primary
         when: steps.fence_primary.outcome != ''

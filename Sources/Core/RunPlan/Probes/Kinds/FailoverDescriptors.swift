@@ -71,8 +71,6 @@ extension ProbeDescriptor {
     )
 
     /// A healthy pair, and each result that leads elsewhere, with the source serving and lost.
-    ///
-    /// None has `handed_over`, because the verifier's model begins before a first run.
     private static var failoverSamples: [[String: Fact]] {
         let healthy: [String: Fact] = [
             "source_serving": .bool(true), "obstacles": .strings([]), "risks": .strings([]), "site_risks": .strings([]),
@@ -86,7 +84,7 @@ extension ProbeDescriptor {
             [:], ["tolerated": .bool(false)], ["covered": .bool(false)],
             ["tolerated": .bool(false), "covered": .bool(false), "caught_up": .bool(false)],
             ["risks": risk, "groups_without_checkpoint": .strings(["billing"])],
-            ["obstacles": .strings(["The coordinator cannot be read."])],
+            ["obstacles": .strings(["The coordinator cannot be read."])], ["handed_over": .bool(true)],
         ]
         let lost: [String: Fact] = [
             "source_serving": .bool(false), "measured": .bool(false), "caught_up": .bool(false),
