@@ -39,7 +39,8 @@ import Testing
         let entries = try #require(JSONSerialization.jsonObject(with: Data(outcome.output.utf8)) as? [[String: Any]])
         let files = try FileManager.default.contentsOfDirectory(atPath: "\(Selfheal.repository)/runbooks")
         let names = entries.map { "\($0["name"] as? String ?? "").yaml" }
-        #expect(names == files.filter { !$0.hasSuffix(".test.yaml") }.sorted())
+        let formerNames = ["cluster_failback.yaml", "cluster_failover.yaml"]
+        #expect(names == (files.filter { !$0.hasSuffix(".test.yaml") } + formerNames).sorted())
         #expect(entries.allSatisfy { ($0["title"] as? String)?.isEmpty == false })
         #expect(entries.first { $0["name"] as? String == "restart_service" }?["has_triggers"] as? Bool == true)
     }

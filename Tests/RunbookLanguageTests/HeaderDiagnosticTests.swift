@@ -205,11 +205,11 @@ import Testing
 
     // MARK: Properties
 
-    @Test func `a property is of one of five kinds`() {
+    @Test func `an unknown kind of property is refused`() {
         expectProblem(
             118,
             "unknown kind of property",
-            help: "use one of never, before, at_most, every_path, after_in_doubt, possible",
+            help: "use one of never, before, at_most, every_path, after_in_doubt, exclusive, every_change, possible",
             in: runbook(withHead: "properties:\n  - ❶always: { step: done }❶")
         )
         expectProblem(

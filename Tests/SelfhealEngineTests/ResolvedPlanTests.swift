@@ -75,7 +75,7 @@ import Testing
         #expect(channels == [["team"], ["oncall"]])
     }
 
-    @Test func `only a trigger that sets isolated_for waits for the configured detection threshold`() throws {
+    @Test func `a trigger waits for the configured default of the parameter that it names`() throws {
         let plan = try PlanFixture.plan(
             """
             runbook: mend
@@ -85,7 +85,7 @@ import Testing
             targets: { brokers: { role: kafka_broker } }
             triggers:
               - condition: brokers.all(n, n.health == 'down')
-                for: 5m
+                for: parameters.detection_threshold
                 parameters: { isolated_for: parameters.detection_threshold }
               - { condition: "brokers.exists(n, n.health == 'down')", for: 1m }
             steps:

@@ -298,25 +298,24 @@ package struct RunbookParser {
         guard let entries = reader.named("exclusive", "a mapping of names to periods") else {
             return nil
         }
+        let periods = entries.compactMap { name, node -> PropertySyntax.Period? in
+            guard var inner = MappingReader(node, what: "a period", keys: .period, sink: self.sink) else {
+                return nil
+            }
+            defer { inner.finish() }
+            let isInitial = inner.flag("initially")
+            return PropertySyntax.Period(
+                name: name.value,
+                isInitial: isInitial,
+                from: (isInitial ? inner.texts("from") : self.someSteps("from", &inner)) ?? [],
+                until: inner.texts("until") ?? []
+            )
+        }
         guard Self.periodCounts.contains(entries.count) else {
             self.sink.report(.outOfRange("number of periods", entries.count, Self.periodCounts, at: span))
             return nil
         }
-        return .exclusive(
-            entries.compactMap { name, node in
-                guard var inner = MappingReader(node, what: "a period", keys: .period, sink: self.sink) else {
-                    return nil
-                }
-                defer { inner.finish() }
-                let isInitial = inner.flag("initially")
-                return PropertySyntax.Period(
-                    name: name.value,
-                    isInitial: isInitial,
-                    from: (isInitial ? inner.texts("from") : self.someSteps("from", &inner)) ?? [],
-                    until: inner.texts("until") ?? []
-                )
-            }
-        )
+        return .exclusive(periods)
     }
 
     private static let periodCounts = 2...8
