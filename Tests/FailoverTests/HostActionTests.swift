@@ -180,6 +180,6 @@ import Testing
         let run = try await self.project.runBuiltin("failover_mirror", "action=stop", "datacenter=west")
         #expect(run.runOutcome == "succeeded", "\(run)")
         let (status, stop) = ("GET /connectors/east-%3Ewest.Source/status", "PUT /connectors/east-%3Ewest.Source/stop")
-        #expect(requests.withLock { $0 } == [status, stop, stop, status, status])
+        #expect(requests.withLock { $0 } == [status, stop, stop] + Array(repeating: status, count: 4))
     }
 }

@@ -98,7 +98,17 @@ import Testing
         let document = YAMLDocument.parse(MarkedSource(path: "selfheal.yaml", text).file, features: .configuration)
         let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: "/etc")
         let resolved = ResolvedPlan(plan, by: try #require(loaded.configuration))
-        #expect(resolved.plan.triggers.map(\.holdsFor) == [.minutes(10), .minutes(1)])
+        let defaults = Dictionary(uniqueKeysWithValues: resolved.plan.parameters.map { ($0.name, $0.defaultValue) })
+        let times = resolved.plan.triggers.map {
+            TriggerEvaluator(
+                trigger: $0,
+                of: resolved.plan,
+                parameters: defaults.compactMapValues { $0 },
+                inventory: Inventory(clusterName: "c", clusterID: "", nodes: [], services: []),
+                staleAfter: .minutes(1)
+            ).trigger.holdsFor
+        }
+        #expect(times == [.minutes(10), .minutes(1)])
     }
 
     @Test(arguments: [
