@@ -9,6 +9,7 @@
 # make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/get-started/lab.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/get-started/install.md)
 # make package         builds the Debian package and the tarball in dist/; BINARY=FILE packages an existing release build
+# make test-release    runs the tests of the operators' commands against the release build
 # make test-package    installs, runs, upgrades and removes the packages in a clean Debian container; needs root
 # make image           builds the container image in dist/ with buildah, and runs Selfheal in it; BASE= names its base (docs/production/deploy.md)
 # make check           runs the linters and the tests except the integration tests; use it before a commit
@@ -29,7 +30,7 @@
 #                      SELFHEAL=FILE injects the faults into that binary instead of the debug build
 # make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-release test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
 
 export SWIFT ?= swift
 CASE ?= quorum
@@ -94,6 +95,13 @@ install: packages-install $(if $(filter $(RELEASE),$(BINARY)),$(if $(wildcard $(
 
 package: packages-package $(if $(filter file,$(origin BINARY)),release)
 	packaging/build '$(BINARY)' dist
+
+# The optimizer can break what works in a debug build. The tests run the program that lies beside them.
+test-release: packages-test release
+	scripts/build --build-tests
+	cp .build/debug/selfhealPackageTests.xctest .build-release/release/
+	SELFHEAL_INTEGRATION=1 .build-release/release/selfhealPackageTests.xctest --testing-library swift-testing \
+		--filter '^IntegrationTests\..*(ApprovalInput|Exec|Hold|ManualRunCommand|Operator|Steering)Tests'
 
 test-package: packages-test-package package
 	$(if $(filter 0,$(shell id -u)),,sudo --preserve-env=MIRROR) scripts/test-package dist

@@ -2,7 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// An operator's request about a run, sent to the engine or applied to an idle store.
-package enum OperatorRequest: Hashable, Sendable, Codable {
+///
+/// Without `indirect`, an optimized build of Swift 6.3 loses the case, so that the engine reads each request as `question`.
+package indirect enum OperatorRequest: Hashable, Sendable, Codable {
     /// Asks for the question of an open gate. Without `step`, the run must have exactly one.
     case question(run: String, step: String?)
     /// Without `step`, the vote is for the gate with this digest, or for the only open one.
