@@ -63,3 +63,10 @@ package enum PlanFixture {
         )
     }
 }
+
+extension GeneratedRunbook {
+    /// Compiles the runbook, and binds it to ``PlanFixture/inventory(nodes:)``.
+    package func binding() throws -> RunBinding {
+        try PlanFixture.binding(self.text, nodes: self.nodeCount)
+    }
+}
