@@ -86,12 +86,20 @@ package struct CELHostFunctions: Sendable {
 
     let body: Body
     private(set) var zoneOffset: ZoneOffset = { _, _ in nil }
+    private(set) var guess: CELGuesser?
 
     package init(_ body: @escaping Body) {
         self.body = body
     }
 
     package static let none = CELHostFunctions { _, _ throws(CELEvaluationError) in nil }
+
+    /// Returns a copy that guesses the conditions over opaque values.
+    package func with(guess: @escaping CELGuesser) -> Self {
+        var copy = self
+        copy.guess = guess
+        return copy
+    }
 
     /// Returns a copy that supports named time zones in timestamp getters.
     package func with(zones: @escaping ZoneOffset) -> Self {

@@ -107,6 +107,10 @@ package struct CommandReport: Hashable, Sendable {
     ///
     /// It is never journaled.
     package var isAssumed = false
+    /// Set by a model that lacks the command's output, which expressions then see as opaque.
+    ///
+    /// It is never journaled.
+    package var opaqueSource: OpaqueSource?
 
     package init(
         _ ending: Ending,

@@ -125,6 +125,14 @@ package struct RunMachine: Hashable, Sendable {
         return self.context.takeEffects()
     }
 
+    /// Handles an event of a model that lacks some data, and lets `guesser` decide the conditions over that data.
+    package mutating func handle(_ event: RunEvent, guessing guesser: Guesser?) throws(ReplayError) -> [RunEffect] {
+        guesser?.forget(event.opaqueSources + [.elapsed])
+        self.context.guesser = guesser
+        defer { self.context.guesser = nil }
+        return try self.handle(event)
+    }
+
     /// Calls `body` with every running step, outer steps first.
     private func visit(_ body: (StepMachine) -> Void) {
         if case .running(let runbook) = self.stage {

@@ -177,7 +177,11 @@ extension CELValue {
                     return nil
                 }
                 value = next
-            case .unknown: return value
+            case .unknown(let unknown):
+                guard let term = unknown.term else {
+                    return value
+                }
+                value = .opaque("\(term).\(field)")
             default: return nil
             }
         }

@@ -67,7 +67,7 @@ extension CELEvaluator {
             return .yes
         }
         self.enter(index, of: walk, macro)
-        switch try self.evaluate(predicate) {
+        switch try self.condition(predicate) {
         case .bool(true): return .yes
         case .bool(false): return .no
         case .unknown(let unknown): return .unknown(unknown)

@@ -8,6 +8,8 @@ struct CELEvaluator {
     /// The values of the macro variables, followed by the values of the paths of a ``CELPathTree``.
     var slots: [CELValue]
     var cost: CELCost
+    /// While guessing, the values of the finished operands of the nodes that are being evaluated.
+    var operands: [CELValue] = []
 
     init(activation: CELActivation, hostFunctions: CELHostFunctions, slots: [CELValue], costLimit: Int) {
         self.activation = activation
@@ -16,7 +18,14 @@ struct CELEvaluator {
         self.cost = CELCost(limit: costLimit)
     }
 
-    mutating func evaluate(_ node: CELNode) throws(CELEvaluationError) -> CELValue {
+    @inline(__always) mutating func evaluate(_ node: CELNode) throws(CELEvaluationError) -> CELValue {
+        guard let guess = self.hostFunctions.guess else {
+            return try self.plainValue(of: node)
+        }
+        return try self.guessedValue(of: node, guess)
+    }
+
+    mutating func plainValue(of node: CELNode) throws(CELEvaluationError) -> CELValue {
         try self.cost.spend(1)
         switch node.kind {
         case .literal(let value): return value
@@ -254,7 +263,7 @@ struct CELEvaluator {
     }
 
     private mutating func not(_ operand: CELNode, in node: CELNode) throws(CELEvaluationError) -> CELValue {
-        switch try self.evaluate(operand) {
+        switch try self.condition(operand) {
         case .bool(let value): return .bool(!value)
         case .unknown(let unknown): return .unknown(unknown)
         case let other: throw Self.noOverload("'!' needs bool, not \(other.typeName)", at: operand.range)
@@ -273,7 +282,7 @@ struct CELEvaluator {
         var failure: CELEvaluationError?
         for operand in operands {
             do throws(CELEvaluationError) {
-                switch try self.evaluate(operand) {
+                switch try self.condition(operand) {
                 case .bool(let value):
                     if value == decisive {
                         return .bool(decisive)
@@ -307,7 +316,7 @@ struct CELEvaluator {
         _ yes: CELNode,
         _ no: CELNode
     ) throws(CELEvaluationError) -> CELValue {
-        switch try self.evaluate(condition) {
+        switch try self.condition(condition) {
         case .bool(true): return try self.evaluate(yes)
         case .bool(false): return try self.evaluate(no)
         case .unknown(let unknown): return .unknown(unknown)

@@ -22,7 +22,7 @@ extension ApprovalInput {
         guard let expression = self.valuesFrom else {
             return self
         }
-        let result = context.evaluate(expression)
+        let result = context.decideList(expression)
         let subject = "the values of the input '\(self.name)'"
         guard result.uncertainty == nil, case .list(let elements) = result else {
             throw InputProblem(message: "\(subject) are unknown: \(result.uncertainty.map { "\($0)" } ?? "not a list")")
@@ -32,7 +32,7 @@ extension ApprovalInput {
         }
         var input = self
         for element in elements {
-            guard case .string(let text) = element, Self.isPlain(text) else {
+            guard case .string(let text) = context.placeholder(for: element) ?? element, Self.isPlain(text) else {
                 throw InputProblem(message: "\(subject) must be \(Self.plainText)")
             }
             input.type.values += input.type.values.contains(text) ? [] : [text]

@@ -125,7 +125,7 @@ extension RunContext {
                     shown += "<secret>"
                     continue
                 }
-                let value = self.evaluate(interpolation.expression, with: extra)
+                let value = self.sentValue(of: interpolation.expression, with: extra)
                 guard self.uncertainty(of: value) == nil else {
                     return nil
                 }

@@ -318,6 +318,10 @@ extension CommandMachine {
         self.lanes.compactMap(\.actInDoubt)
     }
 
+    func isVerifying(with request: RequestID) -> Bool {
+        self.lanes.contains { if case .verifying(_, request) = $0.phase { true } else { false } }
+    }
+
     var verifyDeadline: [Instant] {
         self.lanes.compactMap(\.verifyDeadline)
     }

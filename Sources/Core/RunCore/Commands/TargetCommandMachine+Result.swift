@@ -54,6 +54,9 @@ extension TargetCommandMachine {
             text = .unknown(CELUnknown(CommandReport.assumedReason))
             (status, json, headers) = (text, text, text)
         }
+        if let source = self.report?.value.opaqueSource {
+            (text, json, headers) = (source.fact("body").value, source.fact("json").value, source.fact("headers").value)
+        }
         let fields: [CELRecord.Field] = [
             .init("outcome", .string(self.outcome?.rawValue ?? "")),
             .init("succeeded", .bool(self.outcome == .succeeded)), .init("status", status),

@@ -17,7 +17,7 @@ enum Targeting {
         guard let targets else {
             return .nodes([])
         }
-        let value = context.evaluate(targets.nodes)
+        let value = context.decideList(targets.nodes, of: targets.expected)
         guard case .list(let elements) = value else {
             let why = value.uncertainty.map { ": \($0)" } ?? ""
             return .refused(context.undetermined("the targets\(context.mention(of: targets.nodes))") + why)

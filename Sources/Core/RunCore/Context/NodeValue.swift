@@ -189,9 +189,15 @@ private final class NodeFields: SealableFields {
         return .map(CELMap(strings: labels))
     }
 
+    private var isOpaque: Bool {
+        self.nodes[self.place].labels[OpaqueSource.nodeMarker] != nil
+    }
+
     /// Returns a field from the inventory.
     func observedFact(_ field: String) -> CELValue? {
         switch field {
+        case "labels" where self.isOpaque, "rack" where self.isOpaque, "ports" where self.isOpaque:
+            .opaque(OpaqueSource(name: "\(field) of \(self.nodes[self.place].name)").term)
         case "name": .string(self.nodes[self.place].name.text)
         case "voter": .bool(self.nodes[self.place].isVoter)
         case "host": .string(self.nodes[self.place].host)
@@ -336,7 +342,7 @@ struct CommandResult {
     }
 
     func keptText(of field: String) -> String? {
-        guard !self.isAssumed else {
+        guard !self.isAssumed, self.report?.value.opaqueSource == nil else {
             return nil
         }
         return
@@ -345,6 +351,9 @@ struct CommandResult {
     }
 
     private func text(of field: Field) -> Fact {
+        if let source = self.report?.value.opaqueSource {
+            return source.fact(field.rawValue)
+        }
         let reason = self.step.flatMap { step in
             self.report?.value.incompleteness(ofErrors: field == .standardError, "the \(field.rawValue) of '\(step)'")
         }

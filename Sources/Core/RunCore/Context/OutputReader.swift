@@ -35,7 +35,7 @@ struct OutputReader {
 
     private func value(of output: StepOutput) -> CELValue {
         guard case .string(let text) = self.text else {
-            return self.text
+            return self.text.term.map { .opaque("\($0).\(output.source)") } ?? self.text
         }
         let found = self.document.map { Self.text(at: output.source, in: $0) } ?? Self.line(output.source, in: text)
         guard let found else {

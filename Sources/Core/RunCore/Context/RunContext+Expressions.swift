@@ -87,6 +87,8 @@ extension RunContext {
 
     private func value(ofRun field: String) -> CELValue? {
         switch field {
+        case _ where self.guesser?.lacksRunData == true && ["now", "requested_by", "elapsed"].contains(field):
+            .opaque(OpaqueSource(name: field).term)
         case "reason": .string(self.reason)
         case "step": .string(self.failedStep)
         case "trigger_resolved": .bool(self.isTriggerResolved)
@@ -134,28 +136,32 @@ extension RunContext {
     ///
     /// An error yields unknown, with the error as the reason.
     func evaluate(_ expression: CELExpression, with extra: NamedValues = [:]) -> CELValue {
-        let value = self.plainValue(of: expression, with: extra)
+        let value = self.plainValue(of: expression, with: extra, HostFunctions.table)
         return self.isSealing ? self.sealedValue(of: expression, plain: value, with: extra) ?? value : value
     }
 
-    private func plainValue(of expression: CELExpression, with extra: NamedValues) -> CELValue {
+    func plainValue(of expression: CELExpression, with extra: NamedValues, _ functions: CELHostFunctions) -> CELValue {
         do {
             let value = try expression.pathTree.evaluate(
-                hostFunctions: HostFunctions.table,
+                hostFunctions: functions,
                 costLimit: self.pinned.costLimit
             ) { self.value(of: $0, with: extra) }
-            return value ?? self.evaluate(expression, among: self.variables(of: expression, with: extra))
+            return value ?? self.evaluate(expression, among: self.variables(of: expression, with: extra), functions)
         } catch {
             return .unknown(CELUnknown(error.message))
         }
     }
 
     /// Evaluates an expression by resolving whole names, which is slower but produces error messages.
-    func evaluate(_ expression: CELExpression, among variables: [String: CELValue]) -> CELValue {
+    func evaluate(
+        _ expression: CELExpression,
+        among variables: [String: CELValue],
+        _ functions: CELHostFunctions = HostFunctions.table
+    ) -> CELValue {
         do {
             return try expression.evaluate(
                 CELActivation(variables),
-                hostFunctions: HostFunctions.table,
+                hostFunctions: functions,
                 costLimit: self.pinned.costLimit
             )
         } catch {
@@ -177,7 +183,7 @@ extension RunContext {
     }
 
     func verdict(on expression: Expression, with extra: NamedValues = [:]) -> Verdict {
-        Verdict(self.evaluate(expression, with: extra), of: expression)
+        Verdict(self.decideCondition(expression, with: extra), of: expression)
     }
 
 }

@@ -17,7 +17,7 @@ extension RunContext {
             switch part {
             case .literal(let literal): text += literal
             case .expression(let interpolation):
-                let value = self.evaluate(interpolation.expression, with: extra)
+                let value = self.sentValue(of: interpolation.expression, with: extra)
                 text +=
                     self.partialText(of: interpolation.expression, insteadOf: value, with: extra)
                     ?? value.uncertainty.map { "(unknown: \($0))" } ?? value.text
@@ -70,8 +70,13 @@ extension RunContext {
     private func render(_ template: Template, _ extra: NamedValues, as role: TextRole) throws(RenderingError) -> String
     {
         let role = self.binding.followsFirstRules && role != .address ? .plain : role
+        if self.guesser != nil, role == .url, case .expression(let first)? = template.cel.parts.first,
+            self.evaluate(first.expression, with: extra).term != nil
+        {
+            return "http://not-simulated.invalid/"
+        }
         return try template.render(as: role, isConfigured: self.isConfigured) { expression in
-            let value = self.evaluate(expression, with: extra)
+            let value = self.sentValue(of: expression, with: extra)
             return self.uncertainty(of: value).map { .unknown($0) } ?? value
         }
     }

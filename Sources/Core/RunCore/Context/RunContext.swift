@@ -28,6 +28,8 @@ struct RunContext: Hashable, Sendable {
     var isCancelling = false
     /// Whether expressions yield sealed references, which is true only in the copy that ``sealing`` returns.
     var isSealing = false
+    /// Set only while a verifier's or simulator's event is handled.
+    var guesser: Guesser?
     /// The actions that can be undone, in execution order.
     var undoable: [UndoEntry] = []
     /// Whether an operator has cancelled the run with an undo.
@@ -446,7 +448,7 @@ extension RunContext {
         if self.isTriggerResolved, view.reads(anyOf: ["trigger_resolved"], from: live) {
             fingerprint.mix("trigger_resolved")
         }
-        if view.readsElapsed {
+        if view.readsElapsed, !view.guessesTime {
             fingerprint.mix(UInt64(bitPattern: self.now.elapsed(since: self.startedAt).count))
         }
         // Invariants also read the run's node facts when it acts.

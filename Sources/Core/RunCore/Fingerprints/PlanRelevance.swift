@@ -38,6 +38,8 @@ package struct PlanRelevance: Sendable {
         package let canAct: Bool
         /// The selections whose nodes can still be probed or acted on, or `nil` for any node.
         package let selections: Set<String>?
+        /// The words that a decision or an invariant can still read, or `nil` for any word.
+        let deciding: Set<String>?
 
         /// Creates the live set.
         ///
@@ -75,6 +77,7 @@ package struct PlanRelevance: Sendable {
             }
             self.canAct = reads.states.contains { plan[$0].action.acting != nil }
             self.selections = sources.selections(behind: entering)
+            self.deciding = sources.deciding(behind: reads)?.union(judged)
         }
 
         /// Whether the state can still run.
@@ -85,6 +88,11 @@ package struct PlanRelevance: Sendable {
         /// Whether the exit status or HTTP status of the step's actions is read.
         package func readsStatus(of step: StepName) -> Bool {
             !self.fields.isDisjoint(with: ["exit_status", "status"]) && self.parts(of: step).contains(.results)
+        }
+
+        /// Whether an expression reads the step's results.
+        package func readsResults(of step: StepName) -> Bool {
+            self.parts(of: step).contains(.results)
         }
 
         /// Returns the parts of a step's record that are read.
@@ -103,7 +111,9 @@ package struct PlanRelevance: Sendable {
     /// The live sets by region and index.
     private var places: [[Place?]]
     let liveInCleanup: Live
-    let liveAnywhere: Live
+    package let liveAnywhere: Live
+    /// Whether the time is opaque, so that it distinguishes no states.
+    let guessesTime: Bool
     private(set) var readsReason = false
     private(set) var readsElapsed = false
     private(set) var readsStaleFacts = false
@@ -119,7 +129,8 @@ package struct PlanRelevance: Sendable {
         self.readsReason ? .values : .expressions
     }
 
-    package init(of plan: Plan) {
+    package init(of plan: Plan, guessesTime: Bool = false) {
+        self.guessesTime = guessesTime
         self.places = plan.regions.map { Array(repeating: nil, count: $0.states.count) }
         var judged = StateReads()
         for case .neverStep(_, let condition) in plan.properties {

@@ -78,6 +78,31 @@ extension RunMachine {
         return found
     }
 
+    /// Returns the step whose probe, wait or `verify` is waiting for the answer to a probe.
+    package func step(awaiting request: RequestID) -> StepKey? {
+        var found: StepKey?
+        self.eachStep { step in
+            switch step.phase {
+            case .probing(request, _): found = step.key
+            case .watching(let wait) where wait.value.isWaiting(for: request): found = step.key
+            case .commanding(let command) where command.isVerifying(with: request): found = step.key
+            default: break
+            }
+        }
+        return found
+    }
+
+    /// The nodes that each running `wait` is about.
+    package var waitSubjects: [StepKey: WaitSubjects] {
+        var subjects: [StepKey: WaitSubjects] = [:]
+        self.eachStep { step in
+            if case .watching(let wait) = step.phase {
+                subjects[step.key] = wait.value.subjects
+            }
+        }
+        return subjects
+    }
+
     /// Returns a step that is running.
     package func state(ofRunning key: StepKey) -> PlanState? {
         var found: PlanState?
@@ -94,7 +119,7 @@ extension RunMachine {
     }
 
     /// Evaluates a node condition with the facts that were fresh when the run requested its last action.
-    package func evidence(for condition: Expression) -> Evidence {
+    package func evidence(for condition: Expression, guesses: Guesses = Guesses()) -> Evidence {
         let stale = self.knowledge.nodesStaleAtLastAct(for: condition)
         guard stale.isEmpty else {
             let nodes = stale.map(\.text).joined(separator: ", ")
@@ -102,7 +127,10 @@ extension RunMachine {
                 reason: "\(nodes) \(stale.count == 1 ? "was" : "were") not probed after the last change"
             )
         }
-        return Evidence(self.knowledge.verdict(on: condition))
+        var context = self.knowledge
+        context.guesser = Guesser(guesses)
+        let verdict = context.verdict(on: condition)
+        return context.guesser?.open.map { .unknown(reason: "it never checked '\($0.text)'") } ?? Evidence(verdict)
     }
 
     /// Evaluates a node condition with the facts in these reports.

@@ -66,7 +66,7 @@ package struct StateFingerprint: Hashable, Sendable {
             for string in strings {
                 self.mix(string)
             }
-        case .unknown: self.mix(8)
+        case .unknown: self.mix(fact.value.term == nil ? 8 : 12)
         case .double(let double):
             self.mix(9)
             self.mix(double.bitPattern)
@@ -129,7 +129,7 @@ package struct StateFingerprint: Hashable, Sendable {
         self.mix(UInt64(reports.count))
     }
 
-    mutating func mix(_ report: CommandReport?) {
+    package mutating func mix(_ report: CommandReport?) {
         guard let report else {
             self.mix(0)
             return
@@ -142,7 +142,7 @@ package struct StateFingerprint: Hashable, Sendable {
         case .notSent: self.mix(4)
         case .inDoubt: self.mix(5)
         }
-        self.mix(report.standardOutput)
+        self.mix(report.opaqueSource?.term ?? report.standardOutput)
         self.mix(report.standardError)
     }
 
@@ -208,7 +208,9 @@ package struct StateFingerprint: Hashable, Sendable {
         case .type(let name):
             self.mix(23)
             self.mix(name)
-        case .unknown: self.mix(24)
+        case .unknown(let unknown):
+            self.mix(24)
+            unknown.term.map { self.mix($0) }
         case .partialList(let list):
             self.mix(25)
             for element in list.elements {

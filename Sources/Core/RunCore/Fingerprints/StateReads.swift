@@ -48,6 +48,8 @@ struct StateReads: Equatable {
     /// The parameters, by the names of their implicit selections; `parameters` alone stands for all.
     private(set) var parameters: Set<String> = []
     private(set) var states: Set<StateID> = []
+    /// The names, the fields and, as `steps.NAME`, the steps that conditions and lists read, as opposed to commands.
+    private(set) var deciding: Set<String> = []
     private(set) var readsTargetFacts = false
     private(set) var readsReason = false
     private(set) var readsElapsed = false
@@ -62,6 +64,9 @@ struct StateReads: Equatable {
             self.roots.formUnion(expression.reads)
         }
         self.add(state.action.entryTemplates)
+        if case .wait(let action) = state.action {
+            self.roots.formUnion(action.meansUp?.cel.freeNames ?? [])
+        }
     }
 
     /// Collects the reads that happen repeatedly while the step runs.
@@ -82,6 +87,7 @@ struct StateReads: Equatable {
         self.roots.formUnion(other.roots)
         self.fields.formUnion(other.fields)
         self.parameters.formUnion(other.parameters)
+        self.deciding.formUnion(other.deciding)
         self.states.formUnion(other.states)
         self.readsTargetFacts = self.readsTargetFacts || other.readsTargetFacts
         self.readsReason = self.readsReason || other.readsReason
@@ -98,6 +104,11 @@ struct StateReads: Equatable {
     mutating func add(_ expression: CELExpression, decides: Bool = true) {
         for reference in expression.referencedPaths {
             self.roots.insert(reference.root)
+            if decides {
+                self.deciding.insert(
+                    reference.root == "steps" ? reference.path.prefix(2).joined(separator: ".") : reference.root
+                )
+            }
             if reference.root == "steps" {
                 let parts = StepParts(reference.path.count > 2 ? reference.path[2] : nil)
                 self.steps[reference.path.count > 1 ? reference.path[1] : "", default: []].formUnion(parts)
@@ -115,6 +126,9 @@ struct StateReads: Equatable {
         for word in words {
             let parts = word.split(separator: ".").map { String($0) }
             self.fields.formUnion(parts)
+            if decides {
+                self.deciding.formUnion(parts.filter { $0 != "steps" })
+            }
             for part in parts {
                 // Host functions read fields that do not appear in the expression.
                 self.fields.formUnion(HostFunctions.fieldsRead[part] ?? [])
@@ -150,6 +164,9 @@ struct NodeSources {
     /// Whether the sources cannot be traced, because a called runbook has its own selections, or the targets of an undo or a cleanup are known
     /// only at run time.
     private let isOpen: Bool
+    /// The steps whose results are made from those of other steps, as `steps.NAME`, and `steps` itself.
+    private var compound: Set<String> = ["steps"]
+    private var arguments = StateReads()
 
     init(_ plan: Plan) {
         self.selections = Set(plan.selections.map(\.name))
@@ -158,6 +175,14 @@ struct NodeSources {
             plan.undoesAnywhere || plan.hasCleanup
             || plan.states.contains { if case .call = $0.state.action { true } else { false } }
         for (_, state) in plan.states {
+            if !state.action.regions.isEmpty {
+                self.compound.insert("steps.\(state.step)")
+            }
+            if case .call(let action) = state.action {
+                for argument in action.arguments {
+                    self.arguments.add(argument.value.cel)
+                }
+            }
             switch state.action {
             case .set(let values):
                 for value in values {
@@ -178,6 +203,18 @@ struct NodeSources {
     /// Returns the implicit selections of the node parameters that are read.
     func nodeParameters(in reads: StateReads) -> Set<String> {
         reads.parameters.contains("parameters") ? self.parameters : self.parameters.intersection(reads.parameters)
+    }
+
+    /// Returns the words that decisions read, directly or through variables and arguments, or `nil` for any word.
+    func deciding(behind reads: StateReads) -> Set<String>? {
+        var found: Set<String> = []
+        var waiting = Array(reads.deciding)
+        while let word = waiting.popLast() {
+            if found.insert(word).inserted {
+                waiting += (word == "parameters" ? self.arguments : self.variables[word])?.deciding ?? []
+            }
+        }
+        return found.isDisjoint(with: self.compound) ? found : nil
     }
 
     /// Returns the selections behind all the reads, or `nil` if they cannot be determined.

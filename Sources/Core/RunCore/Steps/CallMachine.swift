@@ -36,7 +36,12 @@ struct CallMachine: Hashable, Sendable {
             completion.outputs = action.outputs.map { CopyOnWriteBox($0.record(of: kept, step.key.stepName, context)) }
             return completion
         }
-        let frame = Frame(of: action, in: context) { [context] in context.evaluate($0) }
+        let frame = Frame(of: action, in: context) { [context] expression in
+            let name = action.arguments.first { $0.value == expression }?.name
+            let kind = action.parameters.first { $0.name == name }?.kind
+            let isNode = if case .node = kind { true } else { false }
+            return context.decideArgument(expression, isNode: isNode)
+        }
         if let reason = Self.refusal(of: frame, action, context) {
             return StepCompletion(.refused, reason: reason)
         }
@@ -170,6 +175,8 @@ struct CallMachine: Hashable, Sendable {
                 if frame.secrets[parameter.name] == nil {
                     return "the parameter '\(parameter.name)' is given no secret"
                 }
+            } else if !parameter.kind.holdsNodes, context.placeholder(for: value) != nil {
+                continue
             } else if let why = value.uncertainty {
                 return context.undetermined("the parameter '\(parameter.name)'") + ": \(why)"
             } else if !parameter.kind.admits(value) {

@@ -140,7 +140,7 @@ extension StepMachine {
     // MARK: Starting
 
     mutating func begin(_ action: ForEachAction, _ context: inout RunContext) -> StepCompletion? {
-        guard case .list(let elements) = context.evaluate(action.elements) else {
+        guard case .list(let elements) = context.decideList(action.elements) else {
             return StepCompletion(
                 .refused,
                 reason: context.undetermined("the elements\(context.mention(of: action.elements))")

@@ -69,6 +69,7 @@ extension StepMachine {
                 return StepCompletion(.refused, reason: context.refusal(of: action.probe, on: nodes))
             }
             var watch = WaitMachine(order: order, until: context.now + (self.timeout ?? action.timeout))
+            watch.subjects = WaitSubjects(of: action, targets: nodes, context)
             watch.sendProbes(&context)
             self.phase = .watching(CopyOnWriteBox(watch))
             return nil
@@ -201,14 +202,14 @@ extension StepMachine {
     func set(_ values: [NamedExpression], _ context: RunContext) -> StepCompletion {
         var completion = StepCompletion(.succeeded)
         for named in values {
-            let value = context.evaluate(named.value)
+            let value = context.decide(named.value)
             completion.values.set(named.name, to: value, sealed: context.sealedValue(of: named.value.cel, plain: value))
         }
         return completion
     }
 
     mutating func begin(pause length: Expression, _ context: RunContext) -> StepCompletion? {
-        guard case .duration(let duration) = context.evaluate(length) else {
+        guard case .duration(let duration) = context.decideDuration(length) else {
             return StepCompletion(
                 .refused,
                 reason: context.wording(

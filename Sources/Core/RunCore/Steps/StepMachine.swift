@@ -360,7 +360,7 @@ struct StepMachine: Hashable, Sendable {
     }
 
     private func length(_ expression: Expression, _ context: RunContext) -> Milliseconds? {
-        guard case .duration(let length) = context.evaluate(expression), length.nanoseconds > 0 else {
+        guard case .duration(let length) = context.decideDuration(expression), length.nanoseconds > 0 else {
             return nil
         }
         return Milliseconds(nanoseconds: length.nanoseconds)

@@ -24,6 +24,7 @@ struct WaitMachine: Hashable, Sendable {
     private let order: ProbeRequest
     private let until: Instant
     private var phase: Phase = .resting(until: Instant(milliseconds: 0))
+    var subjects = WaitSubjects()
     private var streak = 0
     private var reports: [ProbeReport] = []
     /// The state after the newest probe, and the last one that was noted.

@@ -14,6 +14,7 @@ extension Plan {
         self.description != nil || self.parameters.contains(where: \.kind.needsSecondFormat)
             || self.allSelections.contains { $0.labels != nil } || self.hasComputedLocks
             || self.triggers.contains { $0.computedHoldsFor != nil } || self.assumptions?.summarized != nil
+            || self.assumptions?.fullStop != nil || self.assumptions?.leftStopped != nil
             || self.properties.contains(where: \.needsSecondFormat)
     }
 }
@@ -37,6 +38,7 @@ extension PlanState {
         }
         return switch self.action {
         case .confirm: true
+        case .wait(let action): action.meansUp != nil
         case .choose(let action): action.form != nil
         case .run(let action): action.expected != nil || action.batch.keepsGoing != nil || action.batch.isComputed
         case .forEach(let action): action.keepsGoing != nil || action.computedSerial != nil

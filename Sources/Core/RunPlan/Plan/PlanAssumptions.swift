@@ -25,6 +25,10 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
     package var quorums: [String]?
     /// The called runbooks that the verifier treats as one command each.
     package var summarized: [String]?
+    /// The selections whose nodes the runbook means to have down at the same time.
+    package var fullStop: [String]?
+    /// The selections whose nodes the runbook may leave stopped.
+    package var leftStopped: [String]?
 
     package init() {}
 
@@ -39,5 +43,7 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
         case prints = "prints"
         case quorums = "quorums"
         case summarized = "summarized"
+        case fullStop = "fullStop"
+        case leftStopped = "leftStopped"
     }
 }

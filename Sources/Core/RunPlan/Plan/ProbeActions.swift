@@ -32,6 +32,8 @@ package struct WaitAction: Hashable, Sendable, Codable {
     /// The number of consecutive probes for which the condition must be true.
     package var consecutive: Int
     package var timeout: Milliseconds
+    /// The nodes that are up if the condition is true, which only the verifier uses.
+    package var meansUp: Expression?
 
     package init(
         targets: Targets?,
@@ -55,6 +57,7 @@ package struct WaitAction: Hashable, Sendable, Codable {
         case until = "until"
         case every = "every"
         case consecutive = "consecutive"
+        case meansUp = "meansUp"
         case timeout = "timeout"
     }
 }

@@ -25,6 +25,8 @@ extension RunbookCompiler {
         assumptions.prints = syntax.prints?.map(\.value)
         assumptions.quorums = syntax.quorums.map { self.quorums($0) }
         assumptions.summarized = syntax.summarized.map { self.calledRunbooks($0) }
+        assumptions.fullStop = syntax.fullStop?.filter { self.isSelection($0) }.map(\.value)
+        assumptions.leftStopped = syntax.leftStopped?.filter { self.isSelection($0) }.map(\.value)
         return assumptions
     }
 

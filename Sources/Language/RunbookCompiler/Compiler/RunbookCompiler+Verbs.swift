@@ -53,16 +53,16 @@ extension RunbookCompiler {
             return nil
         }
         self.checkTargets(of: probe, given: syntax.targets != nil, at: step.verbSpan)
-        return .wait(
-            WaitAction(
-                targets: targets,
-                probe: probe,
-                until: until,
-                every: syntax.every?.value ?? .seconds(5),
-                consecutive: syntax.consecutive?.value ?? 1,
-                timeout: step.timeout?.value ?? .minutes(1)
-            )
+        var action = WaitAction(
+            targets: targets,
+            probe: probe,
+            until: until,
+            every: syntax.every?.value ?? .seconds(5),
+            consecutive: syntax.consecutive?.value ?? 1,
+            timeout: step.timeout?.value ?? .minutes(1)
         )
+        action.meansUp = syntax.meansUp.flatMap { self.targets($0, scope) }?.nodes
+        return .wait(action)
     }
 
     private mutating func checkTargets(of probe: ProbeSpecification, given: Bool, at span: SourceSpan) {

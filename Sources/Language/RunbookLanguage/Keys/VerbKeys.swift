@@ -38,6 +38,11 @@ extension KeyTable {
             ),
             Key("every", .duration, "The time between probes. Defaults to 5s."),
             Key("consecutive", .int(1...1_000), "The number of times in a row that the condition must hold."),
+            Key(
+                "means_up",
+                .expression,
+                "The node or nodes that are up if the condition is true. Only 'verify' uses it."
+            ),
         ]
     )
 

@@ -43,6 +43,16 @@ extension KeyTable {
                 .texts,
                 "The called runbooks that 'verify' treats as one command each, which can have any of their outcomes."
             ),
+            Key(
+                "full_stop",
+                .texts,
+                "The selections whose nodes are meant to be down together, so that 'verify' does not warn."
+            ),
+            Key(
+                "left_stopped",
+                .texts,
+                "The selections whose nodes a run may leave stopped, so that 'verify' does not warn."
+            ),
         ]
     )
 

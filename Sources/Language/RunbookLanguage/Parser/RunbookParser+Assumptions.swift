@@ -44,6 +44,8 @@ extension RunbookParser {
         }
         syntax.quorums = reader.texts("quorums")
         syntax.summarized = reader.texts("summarized")
+        syntax.fullStop = reader.texts("full_stop")
+        syntax.leftStopped = reader.texts("left_stopped")
         reader.finish()
         return syntax
     }

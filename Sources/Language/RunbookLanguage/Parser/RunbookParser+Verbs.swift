@@ -175,7 +175,10 @@ extension RunbookParser {
                 because: "add the condition to wait for: until: \"result.serving\""
             ),
             every: reader.interval("every"),
-            consecutive: reader.int("consecutive")
+            consecutive: reader.int("consecutive"),
+            meansUp: reader.take("means_up").map {
+                TargetsSyntax(nodes: reader.expression($0, "means_up"), span: $0.span, expected: nil)
+            }
         )
     }
 

@@ -16,6 +16,7 @@ package struct WaitSyntax: Sendable {
     package var until: ExpressionSyntax?
     package var every: Spanned<Milliseconds>?
     package var consecutive: Spanned<Int>?
+    @OutOfLine package var meansUp: TargetsSyntax?
 }
 
 package indirect enum ProbeKindSyntax: Sendable {

@@ -192,6 +192,8 @@ package struct AssumptionsSyntax: Sendable {
     package var prints: [Spanned<String>]?
     package var quorums: [Spanned<String>]?
     package var summarized: [Spanned<String>]?
+    package var fullStop: [Spanned<String>]?
+    package var leftStopped: [Spanned<String>]?
 }
 
 /// The syntax of one step, in a list in which branches and groups have become jumps.

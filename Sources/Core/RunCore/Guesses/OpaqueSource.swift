@@ -1,0 +1,62 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+package import RunPlan
+package import RunVocabulary
+
+/// The origin of data that a model lacks: one result of a step, the labels of a node, or the time of day.
+///
+/// It appears between guillemets in the terms of opaque values.
+package struct OpaqueSource: Hashable, Sendable {
+    /// The label that marks a simulated node whose labels, rack and ports are opaque.
+    package static let nodeMarker = "(not simulated)"
+
+    /// The elapsed time, which is another one at each event.
+    static let elapsed = OpaqueSource(name: "elapsed")
+
+    let term: String
+
+    init(name: String) {
+        self.term = "«\(name)»"
+    }
+
+    package init(resultOf step: StepKey, on target: NodeName?) {
+        self.init(name: "steps.\(step)\(target.map { " on \($0)" } ?? "")")
+    }
+
+    /// Returns opaque facts for these fields of a probe's result.
+    package func facts(_ fields: some Sequence<String>) -> [String: Fact] {
+        Dictionary(fields.map { ($0, self.fact($0)) }) { first, _ in first }
+    }
+
+    func fact(_ field: String) -> Fact {
+        .unknown(CELUnknown(opaque: "\(self.term).\(field)").description)
+    }
+
+    /// Returns the sources that a term mentions.
+    static func all(in term: String) -> [OpaqueSource] {
+        term.split(separator: "«", omittingEmptySubsequences: false).dropFirst().map {
+            OpaqueSource(name: String($0.prefix { $0 != "»" }))
+        }
+    }
+
+    /// The word by which an expression reads it: `steps.NAME`, or a field such as `labels`.
+    var word: String {
+        let first = self.term.dropFirst().dropLast().split(separator: " on ").first ?? ""
+        return first.hasPrefix("steps.")
+            ? "steps.\(StepKey(String(first.dropFirst("steps.".count))).stepName)" : String(first.prefix { $0 != " " })
+    }
+}
+
+extension RunEvent {
+    /// The sources for which the event brings new data, so that earlier guesses about them no longer hold.
+    var opaqueSources: [OpaqueSource] {
+        switch self {
+        case .ended(_, let report, _): report.opaqueSource.map { [$0] } ?? []
+        case .probed(_, let reports, _):
+            reports.flatMap(\.facts.values).compactMap(\.value.term).flatMap(OpaqueSource.all)
+        default: []
+        }
+    }
+}
