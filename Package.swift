@@ -165,7 +165,8 @@ let package = Package(
         module(
             "Analysis/RunbookTesting",
             [
-                "CELExpressions", "Escalations", "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary",
+                "CELExpressions", "Escalations", "KeyTables", "RunCore", "RunPlan", "RunSimulator", "RunVerifier",
+                "RunVocabulary",
                 "RunbookSource", "RunbookYAML",
             ]
         ),
@@ -275,7 +276,8 @@ let package = Package(
                 "AuditLog", "CELExpressions", "ControlAPI", "ControlSocket", "CurlTransfer", "IncidentReports",
                 "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient", "RootCauses", "RunCore", "RunExecutor",
                 "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
-                "RunbookCompiler", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
+                "RunbookCompiler", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage",
+                "SelfhealConfiguration",
                 "SelfhealEngine", "SocketAPI", "SystemIO",
             ]
         ),

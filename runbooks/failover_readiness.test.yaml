@@ -19,7 +19,6 @@ given:
     # The simulated coordinator keeps no state, so it always names this run as the holder of the lock.
     - http: /v3/kv/range
       body: '{"header": {"revision": "7"}, "kvs": [{"key": "c2VsZmhlYWwvZmFpbG92ZXIvbG9jaw==", "value": "cmVoZWFyc2Fs", "mod_revision": "7"}]}'
-    - { http: /v3/kv/txn, body: '{"succeeded": true}' }
     - { ssh: "true" }
     - { ssh: can-fence }
     - { ssh: can-switch }

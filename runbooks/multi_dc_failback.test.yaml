@@ -153,13 +153,13 @@ cases:
     expect: { outcome: escalated, avoids: [unfence_secondary, give_lock_back], reason: keeps the lock }
 
   - case: a retry after the handover goes only forward
-    answers: [{ ssh: [is-fenced, east], from: 1s, exit_status: 1 }, { failover: west, from: 1s, handed_over: true, caught_up: false, missing_records: 5 }]
+    answers: [{ failover: west, from: 1s, handed_over: true, caught_up: false, missing_records: 5 }]
     table:
       - { row: the primary is open, expect: { outcome: succeeded } }
       - { row: it is denied, people: { ada: { answer: deny }, vera: { answer: deny } }, expect: { outcome: escalated, reason: Still unfinished } }
       - { row: no one answers, people: { ada: { answer: never }, vera: { answer: never } }, expect: { outcome: escalated } }
       - { row: the fence is gone, answers: [{ ssh: [is-fenced, west], from: 1s, exit_status: 1 }], expect: { outcome: escalated, commands: [engine: selfheal failover lock west] } }
-    expect: { avoids: [unfence_secondary, give_lock_back] }
+    expect: { avoids: [is_fenced/inspect, unfence_secondary, give_lock_back] }
 
   - case: it is no success unless the applications work and the mirror follows
     table:

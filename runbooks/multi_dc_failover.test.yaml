@@ -182,12 +182,12 @@ cases:
     expect: { outcome: escalated, avoids: [unfence_primary, give_lock_back], reason: stopped halfway }
 
   - case: a retry after the handover goes only forward
-    answers: [{ ssh: can-reach, from: 1s }, { failover: east, from: 1s, source_serving: true, handed_over: true }]
+    answers: [{ failover: east, from: 1s, source_serving: true, handed_over: true }]
     table:
       - { row: the primary has returned, expect: { outcome: succeeded } }
       - { row: it fails again, commands: [{ step: canary, fails: always }], expect: { outcome: escalated } }
       - { row: the fence is gone, answers: [{ ssh: [is-fenced, east], from: 1s, exit_status: 1 }], expect: { outcome: escalated, commands: [engine: selfheal failover lock east] } }
-    expect: { avoids: [unfence_primary, give_lock_back] }
+    expect: { avoids: [ask_witnesses, unfence_primary, give_lock_back] }
 
   - case: it is no success unless the applications work
     table:

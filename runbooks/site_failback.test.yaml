@@ -106,7 +106,6 @@ cases:
         expect: { outcome: escalated, path: [..., reconcile, hand_over, give_up] }
       - row: exporting them hangs
         commands: [{ on: control1, step: reconcile, hangs: always }]
-        answers: [{ ssh: only-here, from: 1h6m, exit_status: 1 }]
         expect: { outcome: escalated, path: [..., reconcile, hand_over, give_up] }
 
   # ── The complete failback ──
@@ -202,7 +201,6 @@ cases:
         commands: [{ on: control1, step: go_back, fails: always }]
       - row: it hangs
         commands: [{ on: control1, step: go_back, hangs: always }]
-        answers: [{ ssh: [takes-writes, us-west-2], from: 1s, exit_status: 1 }]
     expect:
       outcome: escalated
       path: [..., go_back, stuck_between, stop_half_way]
@@ -216,7 +214,6 @@ cases:
         expect: { path: [..., take_lock, hand_over, give_up] }
       - row: the lock hangs
         commands: [{ on: control1, step: take_lock, hangs: always }]
-        answers: [{ ssh: [lock, held], from: 1s, exit_status: 1 }]
         expect: { path: [..., take_lock, hand_over, give_up] }
       - row: suspending the automation fails
         commands: [{ on: control1, step: hold_automation, fails: always }]
@@ -235,35 +232,30 @@ cases:
         expect: { path: [..., stop_producers, go_back, went_back, stop_as_before] }
       - row: the fence of the secondary hangs
         commands: [{ on: control1, step: stop_producers, hangs: always }]
-        answers: [{ ssh: [is-fenced, us-west-2], from: 1s, exit_status: 1 }]
         expect: { path: [..., stop_producers, go_back, went_back, stop_as_before] }
       - row: stopping the mirror fails
         commands: [{ on: mirror2, step: stop_copying_back, fails: always }]
         expect: { path: [..., stop_copying_back, go_back, went_back, stop_as_before] }
       - row: stopping the mirror hangs
         commands: [{ on: mirror2, step: stop_copying_back, hangs: always }]
-        answers: [{ ssh: mirroring-stopped, from: 1s, exit_status: 1 }]
         expect: { path: [..., stop_copying_back, go_back, went_back, stop_as_before] }
       - row: the promotion fails
         commands: [{ on: control1, step: promote_primary, fails: always }]
         expect: { path: [..., promote_primary, stuck_between, stop_half_way] }
       - row: the promotion hangs
         commands: [{ on: control1, step: promote_primary, hangs: always }]
-        answers: [{ ssh: is-promoted, from: 1s, exit_status: 1 }]
         expect: { path: [..., promote_primary, stuck_between, stop_half_way] }
       - row: applying the offsets fails
         commands: [{ on: control1, step: apply_offsets, fails: always }]
         expect: { path: [..., apply_offsets, stuck_between, stop_half_way] }
       - row: applying the offsets hangs
         commands: [{ on: control1, step: apply_offsets, hangs: always }]
-        answers: [{ ssh: [offsets, applied], from: 1s, exit_status: 1 }]
         expect: { path: [..., apply_offsets, stuck_between, stop_half_way] }
       - row: unfencing the primary fails
         commands: [{ on: control1, step: unfence_primary, fails: always }]
         expect: { path: [..., unfence_primary, stuck_between, stop_half_way] }
       - row: unfencing the primary hangs
         commands: [{ on: control1, step: unfence_primary, hangs: always }]
-        answers: [{ ssh: [takes-writes, us-east-1], from: 1s, exit_status: 1 }]
         expect: { path: [..., unfence_primary, stuck_between, stop_half_way] }
       - row: switching consumers fails
         commands: [{ on: control1, step: switch_share, fails: always }]

@@ -15,7 +15,6 @@ given:
       control1: { roles: failover_control, datacenter: us-central-1 }
   timeline: [{ at: 30s, cut: [kafka1, kafka2] }]
   answers:
-    - { ssh: can-reach, exit_status: 0 }
     - { ssh: can-reach, from: 30s, exit_status: 1 }
     - { ssh: would-lose, exit_status: 0 }
     - { kafka: { under_replicated: 0, offline: 0, lag_seconds: 12 }, on: [kafka3, kafka4] }

@@ -17,7 +17,7 @@ extension IntegrationTests {
         }
 
         @Test(arguments: ["service", "repair", "rolling", "report"])
-        func `a new runbook passes check and verify, and nothing is overwritten`(kind: String) async throws {
+        func `a new runbook passes check, verify and its test, and nothing is overwritten`(kind: String) async throws {
             try await Self.inDirectory { directory in
                 let made = try await Selfheal.run("new", "mend_it", "--kind", kind, "--folder", directory)
                 #expect(made.status == 0, "\(made)")
@@ -25,6 +25,12 @@ extension IntegrationTests {
                 #expect(check.status == 0, "\(check)")
                 let proof = try await Selfheal.run("verify", "\(directory)/mend_it.yaml")
                 #expect(proof.status == 0, "\(proof)")
+                let test = try await Selfheal.run("test", "\(directory)/mend_it.yaml")
+                #expect(test.status == 0 && test.complaint.isEmpty, "\(test)")
+                let simulation = try await Selfheal.run("simulate", "\(directory)/mend_it.yaml")
+                #expect(simulation.status == 0, "\(simulation)")
+                let ofCase = try await Selfheal.run("simulate", "\(directory)/mend_it.yaml", "--case", "no such case")
+                #expect(ofCase.status == 2 && ofCase.complaint.contains("give --case one of these"), "\(ofCase)")
                 let again = try await Selfheal.run("new", "mend_it", "--folder", directory)
                 #expect(again.status == 1 && again.complaint.contains("already"), "\(again)")
                 let wrong = try await Selfheal.run("new", "../Mend", "--folder", directory)

@@ -116,8 +116,12 @@ import Testing
         )
         failing.hasStatus = true
         #expect(step?.value == "start_broker")
+        var overrides = scenario.commandOverrides
+        for index in overrides.indices {
+            overrides[index].span = nil
+        }
         #expect(
-            scenario.commandOverrides == [
+            overrides == [
                 failing,
                 hanging,
                 Scenario.CommandOverride(verb: "any", nodes: ["zk1"], kind: .doubtful, times: 1),

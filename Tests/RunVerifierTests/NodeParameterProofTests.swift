@@ -22,7 +22,7 @@ import Testing
     func `a computed size is verified on the chosen nodes`(width: Int64, isProved: Bool) throws {
         let plan = try Prover.plan(Self.roll)
         var prover = Prover()
-        prover.parameters = SyntheticInventory.chosenNodes(for: plan, besides: [], counts: [:], from: nil)
+        prover.parameters = SyntheticInventory.chosenParameters(for: plan, besides: [], counts: [:], from: nil)
         #expect(prover.parameters == ["hosts": .strings(["web1", "web2", "web3"])])
         prover.parameters["width"] = .int(width)
         let verdict = try prover.report(on: plan).items.first { $0.text.contains("at most 1") }?.verdict

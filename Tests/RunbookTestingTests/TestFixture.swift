@@ -40,12 +40,12 @@ enum TestFixture {
         return try #require(compiled.plan)
     }
 
-    static func read(_ file: SourceFile) -> (file: TestFile?, diagnostics: [Diagnostic]) {
+    static func read(_ file: SourceFile, for plan: Plan? = nil) -> (file: TestFile?, diagnostics: [Diagnostic]) {
         let document = YAMLDocument.parse(file)
         guard let root = document.root else {
             return (nil, document.diagnostics)
         }
-        let (tests, diagnostics) = TestFileReader.read(root)
+        let (tests, diagnostics) = TestFileReader.read(root, for: plan)
         return (tests, document.diagnostics + diagnostics)
     }
 

@@ -228,6 +228,7 @@ import Testing
         let token = try await site.token(for: "lin")
         let cases: [(String, JSON, String)] = [
             ("restart_http_service", ["node": "web2"], "kills web2 "),
+            ("restart_http_service", [:], "kills web1 "),
             ("zookeeper_quorum_loss", [:], "kills zk1, zk2 "),
         ]
         for (runbook, parameters, note) in cases {
@@ -272,7 +273,11 @@ import Testing
                 == summary["runs"]?.intValue
         )
         let denied = try #require(summary["scenario"]?.stringValue).replacing("after:", with: "answer: deny, after:")
-        #expect(try await site.call(path, ["runs": 2, "scenario": .string(denied)], as: token).json["succeeded"] == 0)
+        let failure = try await site.call(path, ["runs": 2, "scenario": .string(denied)], as: token).json
+        #expect(
+            failure["succeeded"] == 0 && failure["paths"]?[0]?["reason"]?.text.contains("denied by") == true,
+            "\(failure)"
+        )
         for body: JSON in [["runs": 0], ["runs": 1_001], ["scenario": ""], ["scenario": "scenario: x\nclustre: {}"]] {
             #expect(try await site.call(path, body, as: token).status == 400, "\(body)")
         }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
+package import RunPlan
 import RunSimulator
 import RunVocabulary
 package import RunbookSource
@@ -25,6 +26,8 @@ package struct TestFileReader {
     )
 
     let mistakes = ScenarioErrors()
+    /// The runbook, from which the keys that a case leaves out are derived.
+    private var plan: Plan?
     /// The names of all cases, including invalid ones.
     private var names: [Spanned<String>] = []
     private var otherExpectations: [Expectation] = []
@@ -32,14 +35,15 @@ package struct TestFileReader {
     /// Reads a test file.
     ///
     /// - Returns: No file if any case has an error, because a passing report must cover all cases.
-    package static func read(_ root: YAMLNode) -> (file: TestFile?, diagnostics: [Diagnostic]) {
-        let (draft, diagnostics) = self.draft(root)
+    package static func read(_ root: YAMLNode, for plan: Plan? = nil) -> (file: TestFile?, diagnostics: [Diagnostic]) {
+        let (draft, diagnostics) = self.draft(root, for: plan)
         return (diagnostics.hasErrors ? nil : draft, diagnostics)
     }
 
     /// Reads as much of a test file as possible, for finding further errors without running it.
-    package static func draft(_ root: YAMLNode) -> (file: TestFile?, diagnostics: [Diagnostic]) {
+    package static func draft(_ root: YAMLNode, for plan: Plan? = nil) -> (file: TestFile?, diagnostics: [Diagnostic]) {
         var reader = TestFileReader()
+        reader.plan = plan
         let file = reader.file(root)
         var diagnostics: [Diagnostic] = []
         // `given` is read once per case, so remove the duplicate diagnostics.
@@ -165,7 +169,7 @@ package struct TestFileReader {
     }
 
     private mutating func test(_ node: YAMLNode, row: Spanned<String>?) -> TestCase? {
-        let (read, diagnostics) = ScenarioReader.read(node, as: Self.form)
+        let (read, diagnostics) = self.scenario(node)
         for diagnostic in diagnostics {
             self.mistakes.report(diagnostic)
         }
@@ -195,6 +199,21 @@ package struct TestFileReader {
             seeds: seed...(seed + count - 1),
             expectation: expectation
         )
+    }
+
+    private func scenario(_ node: YAMLNode) -> (scenario: Scenario?, diagnostics: [Diagnostic]) {
+        if let plan = self.plan {
+            return ScenarioCompletion.read(node, as: Self.form, for: plan)
+        }
+        let (scenario, diagnostics) = ScenarioReader.read(node, as: Self.form)
+        guard node["cluster"] == nil else {
+            return (scenario, diagnostics)
+        }
+        // The generated nodes are unknown without the runbook, so errors about nodes would be wrong.
+        let aboutNodes = diagnostics.filter {
+            [607, 700].contains($0.code.number) || $0.message.hasSuffix("'cluster'")
+        }
+        return (nil, diagnostics.filter { !aboutNodes.contains($0) || $0.code.number == 601 })
     }
 
     // MARK: Exemptions

@@ -44,6 +44,7 @@ extension DiagnosticRegistry {
         616, 618,
         630,
         645,
+        665,
         701, 702,
     ]
 }

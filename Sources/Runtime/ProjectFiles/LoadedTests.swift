@@ -31,18 +31,21 @@ package struct LoadedTests {
         guard let root = document.root else {
             return loaded
         }
-        let (draft, mistakes) = TestFileReader.draft(root)
+        let name = TestFileReader.isTestFile(root) ? root["tests"]?.spannedText : nil
+        let directory = TextFile.directory(of: document.file.path)
+        let path = name.map { name in
+            BuiltinPath.resolve(name.value, from: document.file.path)
+                ?? (name.value.hasPrefix("/") || directory == "." ? name.value : "\(directory)/\(name.value)")
+        }
+        let written = path.map { RunbookFile.load($0) }
+        let (draft, mistakes) = TestFileReader.draft(root, for: written?.plan)
         loaded.diagnostics = (loaded.diagnostics + mistakes).inSourceOrder()
         loaded.tests = loaded.diagnostics.hasErrors ? nil : draft
-        guard let name = draft?.runbook else {
+        guard let name = draft?.runbook, let runbook = path, let written else {
             return loaded
         }
-        let directory = TextFile.directory(of: document.file.path)
-        let runbook =
-            BuiltinPath.resolve(name.value, from: document.file.path)
-            ?? (name.value.hasPrefix("/") || directory == "." ? name.value : "\(directory)/\(name.value)")
         loaded.runbook = runbook
-        let file = RunbookFile.load(runbook).variant(for: draft?.cases.map(\.scenario) ?? [])
+        let file = written.variant(for: draft?.cases.map(\.scenario) ?? [])
         loaded.plan = file.plan
         loaded.called = file.files.map(\.path).filter { $0 != runbook }
         if let plan = file.plan, loaded.tests == nil, let draft {

@@ -121,7 +121,10 @@ extension Console {
             ["from": Milliseconds(bucket.fromMilliseconds).description, "count": bucket.count]
         }
         let paths = summary.paths.map { path -> Fields in
-            ["count": path.count, "state": Fields.state(path.ending), "steps": path.steps.joined(separator: " → ")]
+            [
+                "count": path.count, "state": Fields.state(path.ending), "steps": path.steps.joined(separator: " → "),
+                "failure": path.reason,
+            ]
         }
         return [
             "runs": summary.runs, "succeeded": summary.succeeded, "harmed": summary.harmed,

@@ -81,9 +81,14 @@ extension SimulatedCluster {
     }
 
     /// Answers a request from the scenario's answers, or else with success.
-    private func answer(_ request: Action.Request, of act: Action, after length: Milliseconds) -> CommandBehavior {
+    private mutating func answer(
+        _ request: Action.Request,
+        of act: Action,
+        after length: Milliseconds
+    ) -> CommandBehavior {
         let question = ProbeRequest.Question.http(url: request.url, port: nil, path: "")
         let answer = self.answer(of: nil, to: question)
+        self.markUsed(answer?.span)
         guard !(answer?.isSilent ?? false) else {
             let matters = act.effectClass.isMutating && act.repeating != .safe
             let ending: CommandReport.Ending =
@@ -222,6 +227,7 @@ extension SimulatedCluster {
                 continue
             }
             self.commandOverrides[index].times = commandOverride.times.map { $0 - 1 }
+            self.markUsed(commandOverride.span)
             return commandOverride
         }
         return nil

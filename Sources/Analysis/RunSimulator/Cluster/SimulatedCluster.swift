@@ -3,6 +3,7 @@
 
 package import RunPlan
 package import RunVocabulary
+import RunbookSource
 
 /// A simulated cluster with elections, start times, replica catch-up and faults.
 ///
@@ -47,6 +48,8 @@ package struct SimulatedCluster: Sendable {
     /// A counter that changes whenever a probe result might change.
     private(set) var revision = 0
     var commandOverrides: [Scenario.CommandOverride]
+    /// The positions of the entries of the scenario that have given a result.
+    var usedEntries: Set<SourceSpan> = []
     /// How many commands each step has run on each target.
     var attempts: [CommandSite: Int] = [:]
     /// Whether the plan has cleanups, whose commands a scenario names `cleanup/STEP`.
@@ -335,7 +338,7 @@ extension Scenario.Cluster {
         }
         let others = hosts.enumerated().map { $1.configuredIfRetired(id: members.count + $0 + 1) }
         var services = [RoleTraits.zookeeper, .kafkaBroker].compactMap(\.service)
-        for service in self.hosts.compactMap(\.service) + self.roles.compactMap(\.service)
+        for service in self.hosts.compactMap(\.service) + self.roles.compactMap(\.service) + self.derivedServices
         where !services.contains(service) {
             services.append(service)
         }

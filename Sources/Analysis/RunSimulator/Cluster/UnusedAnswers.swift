@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import RunPlan
+package import RunPlan
 import RunVocabulary
 
 /// Checks scripted answers against a runbook.
@@ -11,7 +11,7 @@ import RunVocabulary
 extension Scenario.Answer {
     /// Returns the answers that no probe of the plan can request, each with the probes that the plan does send.
     static func unexpectedOnes(among answers: [Self], to plan: Plan) -> [(answer: Self, asked: [String])] {
-        let probes = plan.states.flatMap(\.state.action.questions)
+        let probes = plan.states.flatMap(\.state.action.probes)
         return answers.compactMap { answer in
             probes.contains(where: answer.question.mayFit) ? nil : (answer, Self.texts(of: probes))
         }
@@ -71,7 +71,7 @@ extension PlanAction {
     /// The step's probes, including that of its `verify`.
     ///
     /// A request counts as a probe of its URL.
-    fileprivate var questions: [ProbeSpecification] {
+    package var probes: [ProbeSpecification] {
         let verified = [self.acting?.verify?.probe].compactMap { $0 }
         switch self {
         case .probe(let action): return [action.probe]

@@ -27,7 +27,11 @@ extension KeyTable {
         "simulation",
         [
             Key("title", .string, "A one-line summary."),
-            Key("cluster", .table(.simulatedCluster), "The simulated cluster."),
+            Key(
+                "cluster",
+                .table(.simulatedCluster),
+                "The simulated cluster. A test case without it gets generated nodes."
+            ),
             Key("timeline", .list(.table(.fault)), "The faults and their times."),
             Key("durations", .table(.simulatedDurations), "The durations of simulated operations."),
             Key("people", .map(.tableOrNull(.approver)), "The approvers, by name."),
@@ -70,8 +74,12 @@ extension KeyTable {
             Key(
                 "start",
                 .either(.word(["on_trigger"]), .table(.start)),
-                default: "on_trigger",
-                "The start of the run."
+                "The start of the run. Defaults to on_trigger, or to 0s if no trigger can start the runbook."
+            ),
+            Key(
+                "assume_success",
+                .bool,
+                "Whether everything that the scenario leaves out is assumed to go well: approvals, required parameters, outputs and probe results. Defaults to true if 'cluster' is left out, or 'start' for a runbook without a trigger."
             ),
             Key("parameters", .map(.texts), "The run's parameters, by name."),
             Key("settings", .map(.text), "The settings of the runbook and of those that it calls, by name."),

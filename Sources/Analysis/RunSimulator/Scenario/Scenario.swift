@@ -37,6 +37,13 @@ package struct Scenario: Hashable, Sendable {
     /// The time limit of the simulation.
     package var until = Scenario.defaultLimit
 
+    /// Whether the results that neither the scenario nor the simulated cluster gives are assumed to be favourable.
+    package var assumesSuccess = false
+    /// The departures from the first assumptions, or `nil` until they have been searched for.
+    var alternatives: [Alternative]?
+    /// One sentence for each choice that was made for the user, which the report repeats.
+    package var choices: [String] = []
+
     package static let defaultLimit = Milliseconds.minutes(6 * 60)
 
     package init(name: String, span: SourceSpan) {
@@ -76,6 +83,8 @@ extension Scenario {
         package var attributes: [NodeName: NodeAttributes] = [:]
         /// The declared roles, as in a configuration.
         package var roles: [RoleTraits] = []
+        /// The services that no node or role names.
+        var derivedServices: [String] = []
         /// The number of znodes.
         ///
         /// A newly created tree has ``emptyTree``.
@@ -361,6 +370,8 @@ extension Scenario {
         package var chance: Int?
         /// It happens only while the node meets all of these.
         package var conditions: [NodeCondition] = []
+        /// The position of the entry, if it was read from a file.
+        package var span: SourceSpan?
 
         package init(verb: String, step: Spanned<String>? = nil, nodes: [NodeName], kind: Kind, times: Int?) {
             self.verb = verb

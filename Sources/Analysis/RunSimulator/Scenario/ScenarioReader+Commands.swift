@@ -42,6 +42,7 @@ extension ScenarioReader {
             kind: kind,
             times: times
         )
+        commandOverride.span = node.span
         commandOverride.chance = chance
         commandOverride.conditions = conditions
         commandOverride.attempt = attempt.map { Int($0) }

@@ -84,6 +84,7 @@ package struct ScenarioReader {
         scenario.guardRails = fields.take("guard_rails").map(self.guardRails) ?? scenario.guardRails
         scenario.monitors = fields.take("monitors").map(self.monitors) ?? scenario.monitors
         scenario.watch = fields.take("watch").flatMap(self.watch)
+        scenario.assumesSuccess = fields.bool("assume_success") ?? false
         scenario.start = fields.take("start").flatMap(self.start) ?? scenario.start
         for (key, property) in [("parameters", \Scenario.parameters), ("settings", \Scenario.settings)] {
             scenario[keyPath: property] = fields.named(key).compactMap { pair in

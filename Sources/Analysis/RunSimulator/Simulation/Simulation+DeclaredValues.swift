@@ -9,12 +9,13 @@ import RunbookSource
 /// Supplies the declared outputs of steps and the inputs of approvers.
 extension Simulation {
     /// Returns the program output that gives a step the scenario's `outputs`, or `nil` if the scenario has none for it.
-    func scriptedOutput(of state: @autoclosure () -> PlanState?) -> String? {
-        guard !self.scenario.outputs.isEmpty, let state = state(),
+    mutating func scriptedOutput(of state: (RunMachine) -> PlanState?) -> String? {
+        guard !self.scenario.outputs.isEmpty, let state = self.machine.flatMap(state),
             let given = self.scenario.outputs.first(where: { $0.step.value == state.step.text })
         else {
             return nil
         }
+        self.clusterState.markUsed(given.step.span)
         return state.outputs?.text(giving: given.values.texts)
     }
 
@@ -26,8 +27,8 @@ extension Simulation {
     ]
 
     /// Puts the scenario's `outputs` into the answers to a step's probe.
-    func addingScriptedOutput(to reports: [ProbeReport], answering request: RequestID) -> [ProbeReport] {
-        guard let text = self.scriptedOutput(of: self.machine?.state(awaiting: request)) else {
+    mutating func addingScriptedOutput(to reports: [ProbeReport], answering request: RequestID) -> [ProbeReport] {
+        guard let text = self.scriptedOutput(of: { $0.state(awaiting: request) }) else {
             return reports
         }
         return reports.map { report in

@@ -41,6 +41,10 @@ extension Simulation {
 
     mutating func begin(_ act: Action) {
         self.handle(.began(act.effect, at: self.now))
+        if act.effectClass.isMutating {
+            self.hasActed = true
+            self.assumptionLog.recordChange()
+        }
         let (ticket, refusal) = self.admit(act)
         if let refusal {
             self.note(.note, step: act.step, target: act.target, "a guard rail refuses '\(act.line)': \(refusal)")
@@ -62,11 +66,14 @@ extension Simulation {
         self.note(.act, step: act.step, target: act.target, act.line)
         var performance = self.clusterState.send(act)
         if performance.report.standardOutput.isEmpty, case .exited = performance.report.ending,
-            let text = self.scriptedOutput(of: self.machine?.state(ofRunning: act.step))
+            let text = self.scriptedOutput(of: { $0.state(ofRunning: act.step) })
                 ?? act.setting.file.map({ _ in FileOperation.changedText })
         {
             performance.report.standardOutput = text
             performance.assumedFields.subtract(["stdout", "body", "json", "outputs"])
+        }
+        if self.scenario.assumesSuccess, !performance.assumedFields.isDisjoint(with: ["stdout", "body"]) {
+            performance.report.opaqueSource = OpaqueSource(resultOf: act.step, on: act.target)
         }
         if !performance.assumedFields.isEmpty, !act.step.text.hasPrefix("undo/"),
             !act.step.isCleanup(inPlanWithCleanup: self.clusterState.hasCleanup)
@@ -95,6 +102,7 @@ extension Simulation {
         }
         if inProgress.happens {
             self.clusterState.complete(inProgress.act)
+            self.assumeRepair(by: inProgress.act)
         }
         var report = inProgress.report
         if let target = inProgress.act.target, inProgress.act.effectClass.isMutating, !report.wasNeverSent,
@@ -122,6 +130,7 @@ extension Simulation {
 
     private mutating func open(_ gate: Gate) {
         self.gates[gate.step] = gate
+        self.adviseOnPeople(at: gate)
         let deadline = gate.deadline.elapsed(since: self.now)
         self.note(.gate, step: gate.step, "waiting for \(gate.awaited) (timeout \(deadline)): \(gate.message)")
         for person in self.scenario.people.map({ $0.answering(at: gate.step.stepName) })
@@ -232,6 +241,7 @@ extension Simulation {
             self.note(.step, heading)
         }
         self.path.append(key)
+        self.assumptionLog.recordEntry(to: key)
         self.reportAssumedOutputs(readBy: key)
         self.trace(.entered(key))
         self.verbs[key] = (verb, self.now)
@@ -249,6 +259,10 @@ extension Simulation {
     }
 
     private mutating func leave(_ key: StepKey, _ outcome: Outcome, _ reason: String?) {
+        self.adviseOnMissingKey(behind: reason ?? "")
+        if self.hasActed, [.failed, .timedOut, .refused].contains(outcome) {
+            self.assumptionLog.recordFailure()
+        }
         let entered = self.verbs.removeValue(forKey: key)
         let chosen = self.choice.take().flatMap { $0.step == key ? $0.because : nil }
         self.trace(.left(key, outcome, chosen: chosen, isAnswered: self.isHandlingVote))
@@ -286,7 +300,7 @@ extension Scenario.Person {
         return person
     }
 
-    fileprivate func mayAnswer(_ gate: Gate) -> Bool {
+    func mayAnswer(_ gate: Gate) -> Bool {
         gate.from.isEmpty
             || gate.from.contains { approver in
                 switch approver {

@@ -33,6 +33,12 @@ extension Simulation {
                 guard !fields.isEmpty else {
                     continue
                 }
+                guard !self.scenario.assumesSuccess else {
+                    self.assume(
+                        "'\(source)' succeeds, with the \(fields.joined(separator: " and ")) that later steps need"
+                    )
+                    continue
+                }
                 let isRequest = !Set(fields).isDisjoint(with: ["status", "body", "json", "headers"])
                 let place =
                     fields.contains("outputs")

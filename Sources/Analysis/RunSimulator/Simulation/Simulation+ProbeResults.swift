@@ -38,10 +38,12 @@ extension Simulation {
             let site = ProbeSite(step: step, target: target, isObservation: check.isObservation)
             let attempt = self.probeCounts[site, default: 0] + 1
             self.probeCounts[site] = attempt
-            var facts = self.scenario.probeResults.filter { entry in
+            let given = self.scenario.probeResults.filter { entry in
                 entry.step.value == step.text && entry.isObservation == check.isObservation && entry.attempt <= attempt
                     && (entry.nodes.isEmpty || entry.nodes.contains { $0 == target })
-            }.max { $0.attempt < $1.attempt }?.facts
+            }.max { $0.attempt < $1.attempt }
+            self.clusterState.markUsed(given?.step.span)
+            var facts = given?.facts
             if check.isObservation, let target {
                 // Whether a step observes at all depends on timing, so a node keeps its last given facts.
                 facts = facts ?? self.givenObservations[target]

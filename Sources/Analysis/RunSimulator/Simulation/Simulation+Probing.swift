@@ -13,6 +13,7 @@ extension Simulation {
     mutating func ask(_ request: RequestID, _ order: ProbeRequest) {
         guard !order.targets.isEmpty else {
             // Probes without a target get only the answers that the scenario scripts.
+            self.clusterState.markAnswerUsed(of: nil, to: order.question)
             let facts = self.clusterState.scriptedFacts(of: nil, asking: order.question)
             self.healthChecks[request] = HealthCheck(
                 order: order,
@@ -81,6 +82,9 @@ extension Simulation {
             healthCheck.isObservation
             ? self.clusterState.areMonitorsSilent(of: node) : self.clusterState.isSilent(node, to: question)
         self.clusterState.receive(question, at: node)
+        if !healthCheck.isObservation {
+            self.clusterState.markAnswerUsed(of: node, to: question)
+        }
         guard !isSilent else {
             self.queue.add(.silence(request, node), at: max(self.now, healthCheck.began + healthCheck.order.timeout))
             return
@@ -123,6 +127,7 @@ extension Simulation {
             : healthCheck.order.targets.compactMap { target in healthCheck.reports.first { $0.target == target } }
         if !healthCheck.isObservation {
             reports = self.addingScriptedOutput(to: reports, answering: request)
+            reports = self.assumingResults(in: reports, of: healthCheck, answering: request)
         }
         reports = self.applyingProbeResults(to: reports, of: healthCheck)
         self.handle(

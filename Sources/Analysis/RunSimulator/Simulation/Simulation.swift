@@ -99,7 +99,15 @@ package struct Simulation {
     /// By step: the fields of its results that the scenario did not give.
     var assumedFields: [StepName: Set<String>] = [:]
     var stepReads: StepReadsCache?
-    var assumptions: [String] = []
+    var assumptions: [String]
+    var advice: [String] = []
+    var guesses = Guesses()
+    var assumptionLog = AssumptionLog()
+    let expressionSites: [String: ExpressionSite]
+    /// The time at which each wait for opaque data was first held back.
+    var waitingSince: [OpaqueSource: Instant] = [:]
+    /// Whether a run has tried to send a command that changes something.
+    var hasActed = false
     private var moments: [SimulationResult.Moment] = []
     /// Whether a vote is being handled, which distinguishes an answered gate from one that timed out.
     private(set) var isHandlingVote = false
@@ -139,6 +147,8 @@ package struct Simulation {
     private init(plan: Plan, scenario: Scenario, seed: UInt64, parameters: [String: Fact]) {
         self.plan = plan
         self.scenario = scenario
+        self.assumptions = scenario.choices
+        self.expressionSites = scenario.assumesSuccess ? ExpressionSite.all(in: plan) : [:]
         self.seed = seed
         self.parameters = parameters
         self.clusterState = SimulatedCluster(scenario, seed: seed)
@@ -164,6 +174,7 @@ package struct Simulation {
         skipsIdleRounds: Bool = true,
         quotesExpressions: Bool = false
     ) -> (result: SimulationResult?, diagnostics: [Diagnostic]) {
+        let scenario = scenario.fixingAssumptions(for: plan, given: given)
         var (prepared, diagnostics) = self.prepare(plan, in: scenario, seed: seed, given: given)
         guard var simulation = prepared.take() else {
             return (nil, diagnostics)
@@ -173,10 +184,28 @@ package struct Simulation {
         simulation.wording = quotesExpressions ? .expressions : .values
         simulation.walk()
         simulation.settleCluster()
+        if scenario.assumesSuccess, simulation.result.isSuccessful {
+            // A generated cluster has only one kind of quorum, which a successful run has evidently handled.
+            diagnostics.removeAll(where: simulation.emptySelections().contains)
+        }
         diagnostics += simulation.problem.map { [$0] } ?? []
         var result = simulation.result
         simulation.escalations.add(to: &result, endingAt: simulation.now)
         return (result, diagnostics)
+    }
+
+    /// Simulates a scenario whose assumptions are fixed, and also returns the alternatives to them.
+    static func trial(
+        of plan: Plan,
+        in scenario: Scenario,
+        given: [String: String]
+    ) -> (SimulationResult, AssumptionLog)? {
+        guard var simulation = self.prepare(plan, in: scenario, seed: 1, given: given).simulation else {
+            return nil
+        }
+        simulation.walk()
+        simulation.settleCluster()
+        return (simulation.result, simulation.assumptionLog)
     }
 
     /// Returns the mismatches between a scenario and a plan, without simulating.
@@ -204,7 +233,8 @@ package struct Simulation {
         if scenario.start == .onTrigger, !hasTrigger {
             return (nil, diagnostics + [.noTrigger(plan.runbook, at: scenario.span)])
         }
-        let simulation = Simulation(plan: plan, scenario: scenario, seed: seed, parameters: parameters)
+        let derived = scenario.derivingServices(of: plan)
+        let simulation = Simulation(plan: plan, scenario: derived, seed: seed, parameters: parameters)
         if let problem = plan.problem(withNodesIn: parameters, simulation.clusterState.inventory) {
             let help = "name a node of the scenario's 'cluster'"
             return (nil, diagnostics + [.simulationParameter(problem, at: scenario.span, help: help)])
@@ -353,6 +383,7 @@ package struct Simulation {
         )
         self.machine = RunMachine(binding: binding, wording: self.wording)
         self.narration = Narration()
+        self.guesses = Guesses()
         self.admission = self.makeAdmission(for: binding)
         self.handle(.started(at: self.now))
     }
@@ -365,7 +396,11 @@ package struct Simulation {
         }
         self.isHandlingVote = if case .voted = event { true } else { false }
         do {
-            let effects = try machine.handle(event)
+            let guesser = self.makeGuesser()
+            let effects = try machine.handle(event, guessing: guesser)
+            if let guesser {
+                self.recordGuesses(of: guesser)
+            }
             self.runWakesAt = machine.wakeAt
             self.machine = machine
             for effect in effects {
@@ -415,7 +450,7 @@ package struct Simulation {
     }
 
     private var result: SimulationResult {
-        SimulationResult(
+        var result = SimulationResult(
             scenario: self.scenario.name,
             runbook: self.plan.runbook,
             seed: self.seed,
@@ -431,6 +466,9 @@ package struct Simulation {
             impact: self.impact,
             assumptions: self.assumptions
         )
+        (result.advice, result.hasActed) = (self.advice, self.hasActed)
+        result.usedEntries = self.clusterState.usedEntries
+        return result
     }
 
     // MARK: Unfinished simulations

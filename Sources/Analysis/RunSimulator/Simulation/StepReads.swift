@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import CELExpressions
+package import CELExpressions
 package import RunPlan
 import RunVocabulary
 
@@ -73,6 +73,11 @@ struct StepReadsCache: Sendable {
 }
 
 extension PlanState {
+    /// The expressions of its conditions, targets, command and variables.
+    package var expressionsAndValues: [CELExpression] {
+        self.decidingExpressions + self.action.definitions.map(\.expression)
+    }
+
     fileprivate var decidingExpressions: [CELExpression] {
         var expressions: [Expression?] = [self.when, self.require, self.timeout, self.pause]
         var templates: [Template] = []

@@ -4,6 +4,7 @@
 package import Escalations
 import RunCore
 package import RunVocabulary
+package import RunbookSource
 
 /// One line of a simulation's timeline.
 package struct TimelineEntry: Hashable, Sendable {
@@ -98,8 +99,14 @@ package struct SimulationResult: Hashable, Sendable {
     package var runs: [Run]
     /// The client impact, or `nil` if it was not measured.
     package var impact: ClientImpact?
-    /// One sentence for each output that a step read and the scenario did not give.
+    /// One sentence for each choice or result that the user did not give.
     package var assumptions: [String]
+    /// The keys to add to the scenario, if their absence may explain a failure.
+    package var advice: [String] = []
+    /// Whether a run tried to send a command that changes something.
+    package var hasActed = false
+    /// The positions of the scenario's entries that gave a result.
+    package var usedEntries: Set<SourceSpan> = []
 
     package init(
         scenario: String,
@@ -217,6 +224,7 @@ extension SimulationResult {
         }
         lines.append("")
         lines += self.assumptions.map { "assumed: \($0)" }
+        lines += self.isSuccessful ? [] : self.advice.map { "help: \($0)" }
         lines.append(self.verdict)
         return lines.joined(separator: "\n")
     }
@@ -238,6 +246,20 @@ extension SimulationResult {
 }
 
 extension SimulationResult {
+    /// The reason that the simulation is not successful, on one line, or `nil` if it is.
+    package var failureReason: String? {
+        guard !self.isSuccessful else {
+            return nil
+        }
+        var parts = self.harms.prefix(1).map(\.text)
+        for run in self.runs where !run.isSuccessful {
+            if case .ended(_, let reason) = run.ending, !reason.isEmpty {
+                parts.append(reason)
+            }
+        }
+        return ((parts.isEmpty ? [self.verdict] : parts) + self.advice).joined(separator: "; ").onOneLine
+    }
+
     /// A description of the outage that remains after the cluster has settled.
     private var outage: String {
         guard let impact, impact.endsInOutage else {

@@ -27,6 +27,7 @@ extension SimulationStatistics {
             let share = String(repeating: " ", count: widest - text.count) + text
             let steps = path.steps.joined(separator: " ")
             lines.append("  \(share)  \(path.ending): \(steps)  (--seed \(path.firstSeed))")
+            lines += path.reason.map { [String(repeating: " ", count: widest + 4) + "reason: \($0)"] } ?? []
         }
         if self.paths.count > Self.shownPaths {
             lines.append("  and \(self.paths.count - Self.shownPaths) more")
@@ -72,12 +73,14 @@ extension SimulationStatistics {
                 "ways",
                 .array(
                     self.paths.map { path in
-                        .object([
-                            JSONMember("count", .int(Int64(path.count))),
-                            JSONMember("outcome", .string(path.ending)),
-                            JSONMember("steps", .array(path.steps.map { .string($0) })),
-                            JSONMember("first_seed", .string("\(path.firstSeed)")),
-                        ])
+                        .object(
+                            [
+                                JSONMember("count", .int(Int64(path.count))),
+                                JSONMember("outcome", .string(path.ending)),
+                                JSONMember("steps", .array(path.steps.map { .string($0) })),
+                                JSONMember("first_seed", .string("\(path.firstSeed)")),
+                            ] + (path.reason.map { [JSONMember("reason", .string($0))] } ?? [])
+                        )
                     }
                 )
             ),

@@ -14,6 +14,13 @@ package struct SimulationStatistics: Hashable, Sendable {
         package var ending: String
         package var count: Int
         package var firstSeed: UInt64
+        /// The reason for the first failure on this path, or `nil` if there was none.
+        package var reason: String?
+    }
+
+    private struct Failure: Hashable, Sendable {
+        let seed: UInt64
+        let reason: String
     }
 
     package let scenario: String
@@ -25,6 +32,7 @@ package struct SimulationStatistics: Hashable, Sendable {
     package private(set) var firstHarmfulSeed: UInt64?
     private var counts: [Path: Int] = [:]
     private var seeds: [Path: UInt64] = [:]
+    private var failures: [Path: Failure] = [:]
     /// The time from the first fault to recovery for each successful simulation, unsorted.
     private var recoveries: [Milliseconds] = []
 
@@ -46,6 +54,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         let path = Path(steps: result.stepNames, ending: result.endingText, count: 0, firstSeed: 0)
         self.counts[path, default: 0] += 1
         self.seeds[path] = self.seeds[path] ?? result.seed
+        self.failures[path] = self.failures[path] ?? result.failureReason.map { Failure(seed: result.seed, reason: $0) }
     }
 
     /// Merges the statistics of other simulations.
@@ -59,12 +68,19 @@ package struct SimulationStatistics: Hashable, Sendable {
         self.recoveries += others.recoveries
         self.counts.merge(others.counts) { $0 + $1 }
         self.seeds.merge(others.seeds) { min($0, $1) }
+        self.failures.merge(others.failures) { $0.seed < $1.seed ? $0 : $1 }
     }
 
     /// The paths, most frequent first, with ties in order of first occurrence.
     package var paths: [Path] {
         self.counts.map { path, count in
-            Path(steps: path.steps, ending: path.ending, count: count, firstSeed: self.seeds[path] ?? 0)
+            Path(
+                steps: path.steps,
+                ending: path.ending,
+                count: count,
+                firstSeed: self.seeds[path] ?? 0,
+                reason: self.failures[path]?.reason
+            )
         }
         .sorted { ($1.count, $0.firstSeed) < ($0.count, $1.firstSeed) }
     }

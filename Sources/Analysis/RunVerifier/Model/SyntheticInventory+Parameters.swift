@@ -9,30 +9,70 @@ extension SyntheticInventory {
     /// The number of nodes of a `nodes` parameter, unless `counts` gives it.
     private static let listSize = 3
 
-    /// Chooses nodes for the node parameters that have neither a default nor a name in `given`.
+    /// Chooses values for the parameters that have neither a default nor a name in `given`; secrets need none.
     ///
-    /// Without a configured inventory, they get the names that ``make(for:parameters:counts:kafka:)`` gives to their role.
-    /// Two parameters get different nodes if there are enough.
-    package static func chosenNodes(
+    /// Without a configured inventory, nodes get the names that ``make(for:parameters:counts:kafka:plainSize:)`` gives
+    /// to their role. Two parameters get different nodes, or different sites, if there are enough.
+    package static func chosenParameters(
         for plan: Plan,
         besides given: Set<String>,
         counts: [String: Int],
         from configured: Inventory?
     ) -> [String: Fact] {
         var (chosen, taken): ([String: Fact], Set<String>) = ([:], [])
-        for parameter in plan.parameters
-        where parameter.kind.holdsNodes && parameter.defaultValue == nil && !given.contains(parameter.name) {
-            let role = parameter.kind.role ?? "host"
-            let isOne = parameter.kind == .node(role: parameter.kind.role)
-            let count = isOne ? 1 : counts[Selection.name(ofParameter: parameter.name)] ?? self.listSize
+        func take(_ count: Int, of names: [String]) -> [String] {
+            let picked = Array((names.filter { !taken.contains($0) } + names.filter(taken.contains)).prefix(count))
+            taken.formUnion(picked)
+            return picked
+        }
+        func takeNodes(_ count: Int, withRole role: String?) -> [String] {
+            let parameter = PlanParameter(name: "", kind: .node(role: role), defaultValue: nil, description: nil)
+            let prefix = role.map { self.shortNames[$0] ?? $0 } ?? "host"
             let names =
                 configured.map { parameter.candidates(in: $0).map(\.text) }
-                ?? (1...count + taken.count).map { "\(self.shortNames[role] ?? role)\($0)" }
-            let nodes = Array((names.filter { !taken.contains($0) } + names.filter(taken.contains)).prefix(count))
-            taken.formUnion(nodes)
-            chosen[parameter.name] = nodes.first.map { isOne ? .string($0) : .strings(nodes) }
+                ?? (1...count + taken.count).map { "\(prefix)\($0)" }
+            return take(count, of: names)
+        }
+        for parameter in plan.parameters where parameter.defaultValue == nil && !given.contains(parameter.name) {
+            let example = "example-" + parameter.name.lowercased().replacing("_", with: "-")
+            var value: Fact?
+            switch parameter.kind {
+            case .secret: break
+            case .int: value = .int(1)
+            case .bool: value = .bool(true)
+            case .duration: value = .span(.minutes(1))
+            case .choice(let values): value = values.first.map { .string($0) }
+            case .node(let role): value = takeNodes(1, withRole: role).first.map { .string($0) }
+            case .nodes(let role):
+                let nodes = takeNodes(
+                    counts[Selection.name(ofParameter: parameter.name)] ?? self.listSize,
+                    withRole: role
+                )
+                value = nodes.isEmpty ? nil : .strings(nodes)
+            case .string, .list:
+                let text: String? =
+                    switch plan.use(ofParameter: parameter.name) {
+                    case .node(let role):
+                        // A site may lack the first of several roles, as with ZooKeeper and KRaft.
+                        ([role] + plan.selections.map(\.role)).first { role in
+                            configured?.nodes.contains { node in role.map(node.roles.contains) ?? true } ?? true
+                        }.flatMap { takeNodes(1, withRole: $0).first }
+                    case .datacenter:
+                        take(1, of: (configured?.nodes ?? []).map(\.datacenter).filter { !$0.isEmpty }).first
+                    case .cluster: take(1, of: configured.map(self.siteNames) ?? []).first
+                    case .label(let name): take(1, of: (configured?.nodes ?? []).compactMap { $0.labels[name] }).first
+                    case nil: nil
+                    }
+                value = parameter.kind == .list ? .strings([text ?? example]) : .string(text ?? example)
+            }
+            chosen[parameter.name] = value
         }
         return chosen
+    }
+
+    /// The names by which a selector's `cluster` finds nodes.
+    private static func siteNames(in inventory: Inventory) -> [String] {
+        inventory.nodes.map { $0.cluster ?? ($0.datacenter.isEmpty ? inventory.clusterName : $0.datacenter) }
     }
 
     /// Returns the nodes of a node parameter's implicit selection, or `nil` for a written selection.
@@ -66,8 +106,6 @@ extension SyntheticInventory {
 extension Expression {
     /// Whether it names a selection, which may be the implicit one of a node parameter.
     func mentions(_ selection: String) -> Bool {
-        self.cel.referencedPaths.contains {
-            $0.root == selection || $0.path.prefix(2).joined(separator: ".") == selection
-        }
+        self.cel.reads(selection)
     }
 }

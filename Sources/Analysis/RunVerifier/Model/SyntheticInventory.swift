@@ -20,12 +20,14 @@ package enum SyntheticInventory {
     /// Builds a synthetic inventory.
     ///
     /// A selection's size comes from `counts`, then from `expect_targets`, then from the role's default. Unless
-    /// `counts` gives it, it grows until the properties that count nodes can be violated.
+    /// `counts` gives it, it grows until the properties that count nodes can be violated. A role without a default has
+    /// `plainSize` nodes, and at least three if the runbook takes them down, so that their order matters.
     package static func make(
         for plan: Plan,
         parameters: [String: Fact],
         counts: [String: Int],
-        kafka: KafkaAssumptions = KafkaAssumptions()
+        kafka: KafkaAssumptions = KafkaAssumptions(),
+        plainSize: Int = 1
     ) -> Inventory {
         var nodes: [Node] = []
         for (selection, values) in self.selections(of: plan, parameters: parameters, in: nil) {
@@ -59,7 +61,8 @@ package enum SyntheticInventory {
             let usual = self.sizes[role] ?? (plan.assumptions?.quorums?.contains(role) ?? false ? self.quorumSize : 1)
             // Labels single out members of a cluster that exists, instead of enlarging it.
             let isPart = !labels.isEmpty && usual > 1 && !alike.isEmpty
-            var wanted = counts[selection.name] ?? self.size(of: selection.name, in: plan, usual: isPart ? 1 : usual)
+            let least = max(usual, plainSize, self.takesDown(selection.name, in: plan) ? self.quorumSize : 1)
+            var wanted = counts[selection.name] ?? self.size(of: selection.name, in: plan, usual: isPart ? 1 : least)
             if parameterNodes != nil {
                 // A node of a quorum needs its peers.
                 wanted = usual > 1 && alike.isEmpty ? usual : 0
@@ -291,6 +294,13 @@ package enum SyntheticInventory {
         return exceeding.reduce(ranges.map(\.lowerBound).max() ?? usual, max)
     }
 
+    /// Whether a step stops or restarts nodes that come from the selection.
+    private static func takesDown(_ selection: String, in plan: Plan) -> Bool {
+        plan.states.contains { _, state in
+            state.action.acting?.effect.takesDown == true && self.acts(state.step, on: selection, in: plan)
+        }
+    }
+
     /// Whether the step's targets come from the selection, directly or through a loop.
     private static func acts(_ step: StepName, on selection: String, in plan: Plan) -> Bool {
         plan.states.contains { _, state in
@@ -311,14 +321,7 @@ package enum SyntheticInventory {
     }
 
     private static func services(of plan: Plan) -> [Service] {
-        var names: [String] = []
-        for (_, state) in plan.states {
-            if case .run(let action) = state.action, case .service(let name, _) = action.command, !names.contains(name)
-            {
-                names.append(name)
-            }
-        }
-        return names.map { name in
+        plan.serviceNames.map { name in
             let verbs = ServiceVerb.allCases.map { ($0.rawValue, ["systemctl", $0.rawValue, name]) }
             return Service(name: name, commands: Dictionary(uniqueKeysWithValues: verbs))
         }

@@ -38,15 +38,18 @@ extension TestCase {
         var first: CaseReport?
         var walked: Set<Transition> = []
         var assumptions: [String] = []
+        var used: Set<SourceSpan> = []
         var diagnostics: [Diagnostic] = []
+        let scenario = self.scenario.fixingAssumptions(for: plan)
         for seed in self.seeds {
-            let (result, found) = Simulation.run(plan, in: self.scenario, seed: seed)
+            let (result, found) = Simulation.run(plan, in: scenario, seed: seed)
             if diagnostics.isEmpty {
                 diagnostics = found.filter { !$0.isDecidedByExpectations }
             }
             guard let result else {
                 return (nil, diagnostics)
             }
+            used.formUnion(result.usedEntries)
             walked.formUnion(plan.walked(by: result))
             assumptions += result.assumptions.filter { !assumptions.contains($0) }
             let judged = self.judge(result, of: plan, seed: seed)
@@ -67,7 +70,7 @@ extension TestCase {
                     report = first
                     report.walked = walked
                 }
-                report.result.assumptions = assumptions
+                (report.result.assumptions, report.result.usedEntries) = (assumptions, used)
                 return (report, diagnostics)
             }
             first = first ?? report

@@ -79,6 +79,7 @@ extension CaseReport {
         for failure in self.failures {
             lines.append("      \(failure.span.path):\(failure.span.start.line): \(failure.message)")
         }
+        lines += self.isPassed ? [] : self.result.advice.map { "      help: \($0)" }
         if self.seed != 1 {
             lines.append("      with random seed \(self.seed)")
         }

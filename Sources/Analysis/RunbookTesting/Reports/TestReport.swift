@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunPlan
+import RunSimulator
 package import RunbookSource
 
 /// The results of several test files.
@@ -71,6 +72,13 @@ package struct TestReport: Hashable, Sendable {
             if let report {
                 coverage.add(report.walked, by: report.name.value)
                 reports.append(report)
+            }
+        }
+        // An entry in `given` needs to be used by only one case, so all cases must have run.
+        if reports.count == file.cases.count {
+            let used = Set(reports.flatMap(\.result.usedEntries))
+            for test in file.cases {
+                diagnostics += test.scenario.unusedResults(besides: used, in: plan).filter { !diagnostics.contains($0) }
             }
         }
         for exemption in file.exemptions {

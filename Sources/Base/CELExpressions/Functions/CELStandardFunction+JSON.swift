@@ -19,7 +19,22 @@ extension CELStandardFunction {
         },
         CELStandardFunction([.function("toJSON", [.parameter("T")], .string)]) {
             arguments,
-            cost throws(CELEvaluationError) in .string(try arguments[0].json(&cost).text)
+            cost throws(CELEvaluationError) in
+            if let part = arguments[0].opaquePart {
+                return part
+            }
+            return .string(try arguments[0].json(&cost).text)
         },
     ]
+}
+
+extension CELValue {
+    /// An opaque value inside this one, which makes its JSON text opaque too.
+    fileprivate var opaquePart: CELValue? {
+        switch self {
+        case .list(let elements): elements.compactMap(\.opaquePart).first
+        case .map(let map): map.entries.compactMap(\.value.opaquePart).first
+        default: self.term == nil ? nil : self
+        }
+    }
 }

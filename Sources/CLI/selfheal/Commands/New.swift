@@ -9,7 +9,7 @@ import RunbookLanguage
 struct New: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "new",
-        abstract: "Create a starter runbook.",
+        abstract: "Create a starter runbook and its test.",
         discussion: "Exit status: 0 on success, 1 if the file exists, 2 if the name is invalid."
     )
 
@@ -41,7 +41,16 @@ struct New: ParsableCommand {
             throw ExitCode.negativeResult
         }
         Terminal.output(path)
-        Terminal.printMessage("next: add your roles and services to it, then run 'selfheal check \(path)'")
+        let test = path.dropLast(".yaml".count) + TestFiles.ending
+        do throws(TextFile.Problem) {
+            try NewFile.create(String(test), Skeleton.test(self.name, self.kind))
+            Terminal.printMessage("wrote its test, \(test)")
+        } catch {
+            Terminal.printMessage("\(test) was not written: \(error.reason)")
+        }
+        Terminal.printMessage(
+            "next: add your roles and services to it, then run 'selfheal check \(path)' and 'selfheal test \(path)'"
+        )
     }
 }
 

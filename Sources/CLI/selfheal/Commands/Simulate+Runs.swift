@@ -14,18 +14,13 @@ extension Simulate {
     /// The number of simulations that one core takes at a time.
     private static let partSize: UInt64 = 32
 
-    func runMany(
-        _ plan: Plan,
-        _ scenario: Scenario,
-        _ given: [String: String],
-        _ renderer: DiagnosticRenderer
-    ) async throws {
-        let first = try await self.statistics(of: plan, in: scenario, given, renderer)
+    func runMany(_ input: Input, _ given: [String: String]) async throws {
+        let first = try await self.statistics(of: input.plan, input, given)
         var second: SimulationStatistics?
         if let path = self.compare {
             var other = try RunbookFile.loadOrExit(path)
-            other.settle(as: plan)
-            second = try await self.statistics(of: other, in: scenario, given, renderer)
+            other.settle(as: input.plan)
+            second = try await self.statistics(of: other, input, given)
         }
         switch (self.format, second) {
         case (.json, nil): Terminal.output(first.json.prettyText)
@@ -57,12 +52,12 @@ extension Simulate {
     /// Distributes the simulations over the cores, and merges their results in seed order.
     private func statistics(
         of plan: Plan,
-        in scenario: Scenario,
-        _ given: [String: String],
-        _ renderer: DiagnosticRenderer
+        _ input: Input,
+        _ given: [String: String]
     ) async throws -> SimulationStatistics {
+        let (scenario, renderer) = (input.scenario.fixingAssumptions(for: plan, given: given), input.renderer)
         // A mismatch between the runbook and the scenario affects every simulation, so report it once.
-        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: self.seed, given: given)
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: input.seed, given: given)
         if !diagnostics.isEmpty {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)
         }
@@ -72,8 +67,8 @@ extension Simulate {
         for assumption in result.assumptions {
             Terminal.printMessage("assumed: \(assumption)")
         }
-        let end = self.seed + UInt64(self.runs)
-        let parts = stride(from: self.seed, to: end, by: Int(Self.partSize)).map { start in
+        let end = input.seed + UInt64(self.runs)
+        let parts = stride(from: input.seed, to: end, by: Int(Self.partSize)).map { start in
             start..<min(start + Self.partSize, end)
         }
         let progress = Progress(of: self.runs)

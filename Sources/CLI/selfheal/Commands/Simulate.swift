@@ -3,12 +3,10 @@
 
 import ArgumentParser
 import Glibc
-import ProjectFiles
 import RunPlan
 import RunSimulator
 import RunVocabulary
 import RunbookSource
-import RunbookYAML
 
 struct Simulate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,6 +15,9 @@ struct Simulate: AsyncParsableCommand {
         discussion: """
             The simulation uses the state machine of live runs and contacts no host. The same runbook, scenario and \
             seed give the same output. Times count from the start of the scenario.
+
+            Without --scenario, the cluster has the configuration's nodes, or generated ones, and the fault that \
+            fires the trigger. Everything else is assumed to go well, and the report lists each assumption.
 
             Start approvals, cooldowns and rate limits are simulated if the scenario has a 'watch'. Locks are not \
             simulated.
@@ -32,11 +33,21 @@ struct Simulate: AsyncParsableCommand {
     @Argument(help: "The runbook's file.")
     var file: String
 
-    @Option(help: "The scenario's file.")
-    var scenario: String
+    @Option(help: "A scenario file, or a test file. Defaults to a scenario that is derived from the runbook.")
+    var scenario: String?
 
-    @Option(parsing: .unconditional, help: "The random seed.")
-    var seed: UInt64 = 1
+    @Option(
+        name: .customLong("case"),
+        help:
+            "The test case to use as the scenario, by its name or a part of it. The test file defaults to the runbook's own."
+    )
+    var testCase: String?
+
+    @Flag(help: "Print the default scenario, to save and edit it, and do not simulate.")
+    var printScenario = false
+
+    @Option(parsing: .unconditional, help: "The random seed. Defaults to the test case's, or 1.")
+    var seed: UInt64?
 
     @Option(name: .customLong("param"), help: "A parameter, as name=value. Repeatable.")
     var parameters: [String] = []
@@ -59,7 +70,13 @@ struct Simulate: AsyncParsableCommand {
     @Option(help: "Another version of the runbook to compare with, over --runs seeds.")
     var compare: String?
 
-    @OptionGroup var escalation: EscalationOption
+    @Option(
+        help:
+            "A configuration whose escalation policies are simulated, and whose nodes and settings the default scenario has. That scenario also reads the default configuration."
+    )
+    var config: String?
+
+    @OptionGroup var cluster: ClusterOption
 
     @OptionGroup var expressions: ExpressionsFlag
 
@@ -86,29 +103,29 @@ struct Simulate: AsyncParsableCommand {
         guard (1...Self.jobLimit).contains(self.jobs ?? 1) else {
             throw ValidationError("--jobs must be from 1 to \(Self.jobLimit), not \(self.jobs ?? 0)")
         }
-        guard self.seed <= UInt64.max - UInt64(Self.runLimit) else {
-            throw ValidationError("'--seed \(self.seed)' is too large")
+        if let seed = self.seed, seed > UInt64.max - UInt64(Self.runLimit) {
+            throw ValidationError("'--seed \(seed)' is too large")
+        }
+        if self.scenario != nil || self.testCase != nil, self.printScenario || self.cluster.name != nil {
+            throw ValidationError("--print-scenario and --cluster apply only to the default scenario")
         }
     }
 
     func run() async throws {
         let given = try self.givenParameters()
-        let file = RunbookFile.load(self.file)
-        _ = try file.planOrExit()
-        let document = try self.readScenario()
-        let renderer = DiagnosticRenderer(files: [document.file], usesColour: Terminal.usesColour(on: STDERR_FILENO))
-        guard var scenario = self.scenario(in: document, renderer) else {
-            throw ExitCode.negativeResult
-        }
-        let plan = try SettingValues.settle(file.variant(for: [scenario]).planOrExit(), self.settings)
-        scenario.escalation = try self.escalation.load()
-        // '--setting' overrides the scenario.
-        scenario.settings.removeAll { setting in self.settings.contains { $0.hasPrefix("\(setting.name)=") } }
-        guard self.runs == 1 else {
-            try await self.runMany(plan, scenario, given, renderer)
+        guard let input = try self.input(given: given) else {
             return
         }
-        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: self.seed, given: given, countsToll: true)
+        let (plan, scenario, renderer) = (input.plan, input.scenario, input.renderer)
+        guard self.runs == 1 else {
+            try await self.runMany(input, given)
+            return
+        }
+        let (result, found) = Simulation.run(plan, in: scenario, seed: input.seed, given: given, countsToll: true)
+        var diagnostics = found
+        if let result, !input.isTestCase {
+            diagnostics += scenario.unusedResults(besides: result.usedEntries, in: plan)
+        }
         if let result {
             Terminal.output(
                 self.format == .json ? result.json.prettyText : result.text(showsExpressions: self.expressions.isSet)
@@ -132,24 +149,5 @@ struct Simulate: AsyncParsableCommand {
             given[String(text[..<equals])] = String(text[text.index(after: equals)...])
         }
         return given
-    }
-
-    private func readScenario() throws -> YAMLDocument {
-        switch TextFile.read(self.scenario) {
-        case .failure(let problem):
-            Terminal.printMessage("'\(self.scenario)' cannot be read: \(problem.reason)")
-            throw ExitCode.askedWrongly
-        case .success(let bytes): return YAMLDocument.parse(path: self.scenario, bytes: bytes)
-        }
-    }
-
-    /// Reads the scenario, or prints its errors to standard error.
-    private func scenario(in document: YAMLDocument, _ renderer: DiagnosticRenderer) -> Scenario? {
-        let (scenario, mistakes) = document.root.map { ScenarioReader.read($0) } ?? (nil, [])
-        let diagnostics = (document.diagnostics + mistakes).inSourceOrder()
-        if !diagnostics.isEmpty {
-            Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)
-        }
-        return diagnostics.hasErrors ? nil : scenario
     }
 }

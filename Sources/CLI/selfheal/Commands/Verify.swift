@@ -130,6 +130,10 @@ struct Verify: ParsableCommand {
                 SyntheticInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory(for: plan))
             }
             ?? SyntheticInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka)
+        if configuration == nil, self.nodes.isEmpty, self.format == .text, !inventory.nodes.isEmpty {
+            let names = inventory.nodes.map(\.name.text).joined(separator: ", ")
+            Terminal.printMessage("Assuming the nodes \(names); '--nodes' or '--config' changes that.")
+        }
         var assumptions = try self.assumptions(settled, nodes: inventory.nodes.map(\.name.text))
         assumptions.kafka = kafka
         assumptions.isConfigured = configuration != nil
@@ -223,10 +227,10 @@ struct Verify: ParsableCommand {
         return try ConfigurationOption.parse(["--config=\(path)"]).loadForReading().selectingOrExit(self.cluster.name)
     }
 
-    /// Reads the parameters, and chooses nodes for the node parameters without a value.
+    /// Reads the parameters, and chooses values for the required ones that are not given.
     private func values(for plan: Plan, counts: [String: Int], in configured: Inventory?) throws -> [String: Fact] {
         let given = Set(self.parameters.map { String($0.prefix { $0 != "=" }) })
-        let chosen = SyntheticInventory.chosenNodes(for: plan, besides: given, counts: counts, from: configured)
+        let chosen = SyntheticInventory.chosenParameters(for: plan, besides: given, counts: counts, from: configured)
             .sorted { $0.key < $1.key }
         let options = self.parameters + chosen.map { "\($0.key)=\(ParameterText.text(of: $0.value))" }
         let values = try ParameterValues.read(options, for: plan)
@@ -237,6 +241,9 @@ struct Verify: ParsableCommand {
             Terminal.printMessage(
                 "Assuming \(value.text) for the parameter '\(name)'; '--param \(name)=…' changes that."
             )
+        }
+        for secret in plan.parameters where secret.kind == .secret && !given.contains(secret.name) {
+            Terminal.printMessage("Assuming any value for the secret '\(secret.name)'.")
         }
         return values
     }

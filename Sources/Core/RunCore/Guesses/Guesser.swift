@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import CELExpressions
+package import CELExpressions
 import Synchronization
 
 /// Decides the conditions over opaque data while a machine handles one event.
@@ -21,10 +21,26 @@ package final class Guesser: Sendable {
         package fileprivate(set) var answer: Bool?
     }
 
+    /// The result that an optimistic guesser looks for in place of the usual one.
+    package enum Preference: Hashable, Sendable {
+        case isFalse
+        /// A list of this size.
+        case size(Int)
+        /// The usual result, after passing over this many sets of answers that give it.
+        case skipping(Int)
+    }
+
+    /// The result of an expression that needed a guess.
+    package struct Decision: Sendable {
+        package let expression: String
+        package let value: CELValue
+    }
+
     private struct State {
         var guesses: Guesses
         var script: [Bool?]
         var questions: [Question] = []
+        var decisions: [Decision] = []
     }
 
     /// The maximum number of combinations that are tried to find the wanted result of one expression.
@@ -33,13 +49,22 @@ package final class Guesser: Sendable {
     let isOptimistic: Bool
     /// Whether `run.now`, `run.elapsed` and `run.requested_by` are opaque.
     let lacksRunData: Bool
+    private let preferences: [String: Preference]
     private let scripted: Int
     private let state: Mutex<State>
 
     /// Creates a guesser.
     ///
-    /// An optimistic one prefers the answers that make a condition true and a list non-empty.
-    package init(_ guesses: Guesses, script: [Bool?] = [], isOptimistic: Bool = false, lacksRunData: Bool = false) {
+    /// An optimistic one prefers the answers that make a condition true and a list non-empty. `preferences` overrides
+    /// that by the text of the expression.
+    package init(
+        _ guesses: Guesses,
+        script: [Bool?] = [],
+        isOptimistic: Bool = false,
+        lacksRunData: Bool = false,
+        preferences: [String: Preference] = [:]
+    ) {
+        self.preferences = preferences
         self.isOptimistic = isOptimistic
         self.lacksRunData = lacksRunData
         self.scripted = script.count
@@ -54,6 +79,11 @@ package final class Guesser: Sendable {
     /// The questions of this event, in order.
     package var questions: [Question] {
         self.state.withLock { $0.questions }
+    }
+
+    /// The decisions of an optimistic guesser in this event, in order.
+    package var decisions: [Decision] {
+        self.state.withLock { $0.decisions }
     }
 
     /// The first question that the script did not answer.
@@ -73,15 +103,37 @@ package final class Guesser: Sendable {
     )
         -> CELValue
     {
-        if self.isOptimistic {
-            self.extendScript(expression, isWanted, evaluate)
+        guard self.isOptimistic else {
+            return evaluate { self.truth(of: $0, in: expression) }
         }
-        return evaluate { self.truth(of: $0, in: expression) }
+        let asked = self.questions.count
+        switch self.preferences[expression] {
+        case nil: self.extendScript(expression, falseFirst: false, isWanted, evaluate)
+        case .isFalse: self.extendScript(expression, falseFirst: true, { $0 == .bool(false) }, evaluate)
+        case .size(let size):
+            func hasSize(_ value: CELValue) -> Bool {
+                if case .list(let elements) = value { elements.count == size } else { false }
+            }
+            self.extendScript(expression, falseFirst: true, hasSize, evaluate)
+        case .skipping(let count):
+            var found = 0
+            func isLater(_ value: CELValue) -> Bool {
+                found += isWanted(value) ? 1 : 0
+                return found > count
+            }
+            self.extendScript(expression, falseFirst: false, isLater, evaluate)
+        }
+        let value = evaluate { self.truth(of: $0, in: expression) }
+        if self.questions.count > asked {
+            self.state.withLock { $0.decisions.append(Decision(expression: expression, value: value)) }
+        }
+        return value
     }
 
     /// Searches depth first for answers with a wanted result, and appends them to the script.
     private func extendScript(
         _ expression: String,
+        falseFirst: Bool,
         _ isWanted: (CELValue) -> Bool,
         _ evaluate: (@escaping CELGuesser) -> CELValue
     ) {
@@ -94,7 +146,9 @@ package final class Guesser: Sendable {
             let trial = Guesser(guesses, script: script)
             let value = evaluate { trial.truth(of: $0, in: expression) }
             if let open = trial.open {
-                scripts += open.options.reversed().filter { $0 != nil }.map { script + [$0] }
+                scripts += (falseFirst ? open.options : open.options.reversed()).filter { $0 != nil }.map {
+                    script + [$0]
+                }
             } else if isWanted(value) {
                 self.state.withLock { $0.script += script.dropFirst(given.count) }
                 return

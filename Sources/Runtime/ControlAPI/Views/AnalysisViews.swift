@@ -236,8 +236,11 @@ package struct SimulatedPath: Hashable, Sendable, Codable {
     package var steps: [String]
     package var ending: String
     package var count: Int
+    /// The reason for the first failure on this path, or `nil` if every simulation on it succeeded.
+    package var reason: String?
 
-    package init(steps: [String], ending: String, count: Int) {
+    package init(steps: [String], ending: String, count: Int, reason: String? = nil) {
+        self.reason = reason
         self.steps = steps
         self.ending = ending
         self.count = count
@@ -247,5 +250,6 @@ package struct SimulatedPath: Hashable, Sendable, Codable {
         case steps = "steps"
         case ending = "ending"
         case count = "count"
+        case reason = "reason"
     }
 }

@@ -6,6 +6,7 @@ import RunPlan
 import RunSimulator
 import RunVocabulary
 import RunbookSource
+import RunbookTesting
 import RunbookYAML
 
 /// Simulates runbooks on request, one request at a time and within limits.
@@ -55,34 +56,32 @@ actor BackgroundSimulator {
         down: Set<String>
     ) -> Result<SimulationSummary, ControlFailure> {
         let (given, runs) = (options.parameters ?? [:], options.runs ?? self.usualRuns)
-        if let text = options.scenario {
-            return self.summary(of: input.plan, in: text, given: given, runs: runs)
+        guard let text = options.scenario else {
+            let scenario = DefaultScenario(for: input.plan, given: given, configured: input.inventory, down: down)
+            let (read, mistakes, document) = scenario.read()
+            return self.summary(of: input.plan, in: read, mistakes, document, given: given, runs: runs)
         }
-        let scenario = DefaultScenario(input)
-        let present = scenario.names.filter(down.contains)
-        let killed = present.isEmpty ? self.failure(for: input.plan, in: scenario, given: given) : present
-        return self.summary(of: input.plan, in: scenario.text(killing: killed), given: given, runs: runs).map {
-            var summary = $0
-            summary.assumptions += DefaultScenario.assumptions(killing: killed, areDown: !present.isEmpty)
-            return summary
-        }
-    }
-
-    /// Returns the first failure in which the runbook finds something to do, whatever its outcome.
-    private static func failure(for plan: Plan, in scenario: DefaultScenario, given: [String: String]) -> [String] {
-        scenario.failures.first { nodes in
-            let trial = try? self.summary(of: plan, in: scenario.text(killing: nodes), given: given, runs: 1).get()
-            return trial?.paths.first?.ending != RunOutcome.notNeeded.rawValue
-        } ?? []
+        let document = YAMLDocument.parse(path: "scenario", bytes: Array(text.utf8))
+        let (read, mistakes) =
+            document.root.map { ScenarioCompletion.read($0, for: input.plan, given: given) } ?? (nil, [])
+        return self.summary(
+            of: input.plan,
+            in: read,
+            document.diagnostics + mistakes,
+            document,
+            given: given,
+            runs: runs
+        )
     }
 
     private static func summary(
         of plan: Plan,
-        in text: String,
+        in read: Scenario?,
+        _ mistakes: [Diagnostic],
+        _ document: YAMLDocument,
         given: [String: String],
         runs: Int
     ) -> Result<SimulationSummary, ControlFailure> {
-        let document = YAMLDocument.parse(path: "scenario", bytes: Array(text.utf8))
         func refusal(_ diagnostics: [Diagnostic]) -> Result<SimulationSummary, ControlFailure> {
             let errors = diagnostics.filter { $0.severity == .error }.inSourceOrder().prefix(3)
             let details = DiagnosticRenderer(files: [document.file]).render(Array(errors))
@@ -90,9 +89,8 @@ actor BackgroundSimulator {
                 ControlFailure(.invalid, "the scenario cannot be simulated\(errors.isEmpty ? "" : ":\n\(details)")")
             )
         }
-        let (read, mistakes) = document.root.map { ScenarioReader.read($0) } ?? (nil, [])
-        guard let scenario = read, !(document.diagnostics + mistakes).hasErrors else {
-            return refusal(document.diagnostics + mistakes)
+        guard !mistakes.hasErrors, let scenario = read?.fixingAssumptions(for: plan, given: given) else {
+            return refusal(mistakes)
         }
         var statistics = SimulationStatistics(scenario: scenario.name, runbook: plan.runbook)
         var assumptions: [String] = []
@@ -109,7 +107,7 @@ actor BackgroundSimulator {
         }
         return .success(
             SimulationSummary(
-                scenario: text,
+                scenario: document.file.text,
                 runs: statistics.count,
                 succeeded: statistics.successCount,
                 harmed: statistics.harmCount,
@@ -120,7 +118,7 @@ actor BackgroundSimulator {
                     HistogramBucket(fromMilliseconds: $0.from.count, count: $0.count)
                 },
                 paths: statistics.paths.prefix(self.pathLimit).map {
-                    SimulatedPath(steps: $0.steps, ending: $0.ending, count: $0.count)
+                    SimulatedPath(steps: $0.steps, ending: $0.ending, count: $0.count, reason: $0.reason)
                 },
                 assumptions: assumptions
             )

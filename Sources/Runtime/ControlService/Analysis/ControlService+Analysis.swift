@@ -6,6 +6,7 @@ import RunCore
 import RunPlan
 import RunReports
 import RunStorage
+import RunVerifier
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
@@ -46,10 +47,20 @@ extension ControlService {
         _ options: SimulationOptions,
         as principal: Principal
     ) async throws(ControlFailure) -> SimulationSummary {
-        let subject = AnalysisSubject.runbook(
-            runbook,
-            RunOptions(cluster: options.cluster, parameters: options.parameters)
+        try principal.require(.read, on: runbook, in: .anyCluster)
+        // Only a binding gives the inventory, and it needs every parameter. The scenario states its own choices.
+        let (plan, given) = (try self.copies(of: runbook)[0].plan, options.parameters ?? [:])
+        let cluster = try? self.configuration.cluster(
+            named: options.cluster ?? self.clusters(servedBy: self.copies(of: runbook)).first
         )
+        let chosen = SyntheticInventory.chosenParameters(
+            for: plan,
+            besides: Set(given.keys),
+            counts: [:],
+            from: cluster?.inventory(for: plan)
+        )
+        let parameters = given.merging(chosen.mapValues(ParameterText.text)) { own, _ in own }
+        let subject = AnalysisSubject.runbook(runbook, RunOptions(cluster: options.cluster, parameters: parameters))
         let nodes =
             principal.may(.read, on: Self.nodesResource, in: .anyCluster) ? try await self.nodes(as: principal) : []
         let down = Set(nodes.filter { $0.health == "down" }.map(\.name))

@@ -174,7 +174,7 @@ extension ControlService {
         )
     }
 
-    private func clusters(servedBy copies: [LoadedRunbook]) -> [String] {
+    func clusters(servedBy copies: [LoadedRunbook]) -> [String] {
         let all = self.configuration.clusters
         guard !copies[0].plan.spansClusters else {
             return all.prefix(1).map(\.clusterName)
