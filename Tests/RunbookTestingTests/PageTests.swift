@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import RunPlan
 import RunbookSource
 import RunbookTesting
 import Testing
@@ -39,9 +40,13 @@ import Testing
 
     @Test func `the page shows what the program prints`() throws {
         let blocks = try Self.blocks(of: "docs/write-runbooks/testing.md")
-        let files = blocks.indices.filter { blocks[$0].language == "yaml" && blocks[$0].text.hasPrefix("tests:") }
-        try #require(files.count == 3)
-        // The first test and its report.
+        var files = blocks.indices.filter { blocks[$0].language == "yaml" && blocks[$0].text.hasPrefix("tests:") }
+        try #require(files.count == 4)
+        // The first test, whose keys are derived from the runbook.
+        let plan = try TestFixture.plan(text: TestFixture.text("examples/first_runbook.yaml"))
+        let bare = TestFixture.read(SourceFile(path: "t", text: blocks[files.removeFirst()].text), for: plan)
+        #expect(bare.file?.cases.map { $0.run(plan).report?.isPassed } == [true])
+        // The test that assumes nothing, and its report.
         let first = try Self.report(blocks[files[0]].text)
         let shown = blocks[files[0]...].filter { $0.language.isEmpty }.map(\.text)
         #expect(first.text() == shown[0])
