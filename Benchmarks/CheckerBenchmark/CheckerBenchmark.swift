@@ -82,7 +82,7 @@ import Glibc
         let seconds = self.measure {
             exploration = verification.explore(
                 with: { count, body in DispatchQueue.concurrentPerform(iterations: count, execute: body) },
-                while: { Self.peakMegabytes < Double(numbers[4]) }
+                while: { _ in Self.peakMegabytes < Double(numbers[4]) }
             )
         }
         guard let exploration else {

@@ -61,14 +61,15 @@ import Testing
     @Test func `a given token is renewed, and replaced when its file changes`() async throws {
         let (vault, project) = (try await VaultServer(), try Project([:]))
         let section = try await vault.section(for: project, "refresh: 1s")
-        let token = try await vault.token(ttl: "8s")
+        // With less than half of its lifetime left, the token is due at once, and still outlives a slow start.
+        let token = try await vault.token(ttl: "90s")
+        try await vault.call("auth/token/renew", ["token": .string(token), "increment": "44s"])
         try project.write("token", token)
         try project.write("selfheal.yaml", "cluster: {}\n\(section)")
         let daemon = try await project.serve()
         defer { daemon.signal(SIGKILL) }
         try await waitUntil("a renewal") {
-            try await vault.call("auth/token/lookup", ["token": .string(token)])["data"]?["last_renewal"]?.stringValue
-                != nil
+            try await vault.call("auth/token/lookup", ["token": .string(token)])["data"]?["ttl"]?.intValue ?? 0 > 45
         }
         try await vault.call("auth/token/revoke", ["token": .string(token)])
         try await daemon.writes("Vault refused the token")

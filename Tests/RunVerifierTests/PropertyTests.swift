@@ -301,7 +301,7 @@ import Testing
         let verification = try Prover(faults: 2, lies: 2, crashes: 2).verification(of: text)
         let whole = verification.explore()
         let questions = Atomic(0)
-        let cut = verification.explore(while: { questions.add(1, ordering: .relaxed).newValue < 5 })
+        let cut = verification.explore(while: { _ in questions.add(1, ordering: .relaxed).newValue < 5 })
         #expect(whole.isComplete)
         #expect(questions.load(ordering: .relaxed) >= 5)
         #expect(cut.ending == .memoryLimit)

@@ -88,13 +88,11 @@ struct Prover {
     }
 
     func report(on text: String) throws -> VerificationReport {
-        let verification = try self.verification(of: text)
-        return VerificationReport(verification, verification.explore())
+        try self.verification(of: text).report()
     }
 
     func report(on plan: Plan) throws -> VerificationReport {
-        let verification = try self.verification(of: plan)
-        return VerificationReport(verification, verification.explore())
+        try self.verification(of: plan).report()
     }
 
     /// Returns a minimal runbook over one ensemble with these steps.

@@ -66,6 +66,9 @@ package struct Verification: Sendable {
         self.deadlinePolicy = DeadlinePolicy(self.preview, plan, assumptions)
         var binding = actual
         binding.plan = Self.stretched(plan)
+        if assumptions.guesses {
+            binding.inventory = LackedData(plan, isConfigured: assumptions.isConfigured).marking(inventory)
+        }
         self.binding = binding
         self.assumptions = assumptions
         self.rules = ClusterModel(inventory, kafka: assumptions.kafka)
@@ -76,19 +79,19 @@ package struct Verification: Sendable {
         self.clusterStates.count
     }
 
-    /// Explores every state, calling `shouldContinue` periodically to check the memory limit.
+    /// Explores every state, calling `shouldContinue` periodically with about the number of states so far.
     ///
     /// The result does not depend on the degree of parallelism.
     package func explore(
         with runner: ParallelRunner? = nil,
-        while shouldContinue: @escaping @Sendable () -> Bool = { true }
+        while shouldContinue: @escaping @Sendable (Int) -> Bool = { _ in true }
     ) -> Exploration {
         Exploration(of: self.explored(with: runner, while: shouldContinue))
     }
 
     func explored(
         with runner: ParallelRunner? = nil,
-        while shouldContinue: @escaping @Sendable () -> Bool = { true }
+        while shouldContinue: @escaping @Sendable (Int) -> Bool = { _ in true }
     ) -> Explorer {
         var explorer = Explorer(self.binding, self.assumptions, deadlinePolicy: self.deadlinePolicy)
         explorer.explore(from: self.clusterStates, with: runner ?? Explorer.alone, while: shouldContinue)
@@ -162,7 +165,9 @@ package struct Verification: Sendable {
                 clusterStates = clusterStates.flatMap { rules.withEachController($0, among: nodes) }
             }
         }
-        return clusterStates.flatMap(rules.withEachLeader)
+        clusterStates = clusterStates.flatMap(rules.withEachLeader)
+        return assumptions.isReduced && !assumptions.isConfigured
+            ? MemberSymmetry.representatives(of: clusterStates, binding.plan, rules) : clusterStates
     }
 
     /// Adds the initial states with a full disk, an offline log directory, or controllers that run without a leader.

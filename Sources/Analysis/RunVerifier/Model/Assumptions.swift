@@ -28,6 +28,10 @@ package struct Assumptions: Hashable, Sendable {
     package var givenValues: Set<String> = []
     /// Whether the nodes come from a configuration, so that their labels and ports are the real ones.
     package var isConfigured = false
+    /// Whether the data that the model lacks is opaque, so that conditions over it are guessed.
+    package var guesses = false
+    /// Whether each wait that mentions a restarted node is taken to show that the node is up.
+    var trustsWaits = false
     /// The maximum number of states to explore.
     package var stateLimit = 10_000_000
     /// Whether to apply the sound state-space reductions.

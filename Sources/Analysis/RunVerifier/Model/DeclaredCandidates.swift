@@ -23,6 +23,17 @@ struct DeclaredCandidates: Sendable {
         self.combinations(outputs.map { ($0.name, $0.type) }).prefix(Self.limit).map(outputs.text)
     }
 
+    /// Whether the candidates give each condition over these outputs both results.
+    func covers(_ outputs: [StepOutput]) -> Bool {
+        self.combinations(outputs.map { ($0.name, $0.type) }).count <= Self.limit
+            && outputs.filter { ![.bool, .choice].contains($0.type.kind) }.allSatisfy { output in
+                self.boundaryValues.comparisons(of: [output.name]).allSatisfy { term in
+                    let hasConstant = !term.numbers.isEmpty || !term.words.isEmpty || term.isCounted
+                    return !term.isUnsolved && (hasConstant || !term.fields.isDisjoint(with: ["name", "host"]))
+                }
+            }
+    }
+
     func votes(for inputs: [ApprovalInput]) -> [[String: String]] {
         Array(self.combinations(inputs.map { ($0.name, $0.type) }).prefix(Self.limit))
     }

@@ -22,7 +22,7 @@ struct FixedReadings {
         "exit_status", "stdout", "status", "body", "json", "trusted", "days_left", "value", "values", "text",
         "addresses", "ready", "pods", "ready_pods", "not_ready", "phase", "reason", "restarts", "trigger_resolved",
     ]
-    private static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
+    static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
         .subtracting(Self.flags).subtracting(OracleReadings.variedFields)
     private static let partitionCounts: Set<String> = [
         "under_replicated", "offline", "at_min_isr", "under_min_isr", "lagging_replicas", "need_all_replicas",
@@ -46,10 +46,13 @@ struct FixedReadings {
     private let boundaryValues: BoundaryValues
 
     private let hasLabels: Bool
+    /// The fields that are guessed, and so need not be varied.
+    private let guessed: Set<String>
     private let declared: DeclaredCandidates
 
-    init(_ plan: Plan, _ binding: RunBinding, hasLabels: Bool) {
-        self.hasLabels = hasLabels
+    init(_ plan: Plan, _ binding: RunBinding, _ assumptions: Assumptions) {
+        self.hasLabels = assumptions.isConfigured
+        self.guessed = assumptions.guesses ? LackedData(plan, isConfigured: assumptions.isConfigured).fields : []
         let inventory = binding.inventory
         self.boundaryValues = BoundaryValues(binding)
         self.declared = DeclaredCandidates(self.boundaryValues, nodes: inventory.nodes)
@@ -63,7 +66,7 @@ struct FixedReadings {
     func read(by state: PlanState) -> [String] {
         let expressions = Self.deciding(in: state, self.names.contains)
         let compared = expressions.flatMap(self.boundaryValues.comparisons).compactMap(self.shortcoming)
-        let isCutShort = self.declared.isCutShort(state)
+        let isCutShort = self.declared.isCutShort(state) && (self.guessed.isEmpty || state.outputs == nil)
         let declared = isCutShort ? ["more than \(DeclaredCandidates.limit) combinations of its outputs or inputs"] : []
         return Set(expressions.flatMap { self.read(in: $0.cel.root) } + compared + declared).sorted()
     }
@@ -73,6 +76,10 @@ struct FixedReadings {
         let (fields, most) = (comparison.fields, comparison.numbers.max() ?? 0)
         if fields.contains("approved_by"), !comparison.words.isEmpty {
             return "the names of approvers, which are not varied"
+        }
+        if !self.guessed.isEmpty, !fields.isDisjoint(with: self.guessed.union(["outputs"])), !fields.contains("values")
+        {
+            return nil
         }
         if let group = fields.intersection(["outputs", "inputs"]).min() {
             return comparison.isUnsolved ? "arithmetic on '\(group)', whose boundary values cannot be determined" : nil
@@ -112,6 +119,9 @@ struct FixedReadings {
 
     private func read(in node: CELNode) -> [String] {
         var found = node.children.flatMap(self.read)
+        guard Self.field(node).map(self.guessed.contains) != true else {
+            return found
+        }
         if let field = Self.field(node), Self.constants.contains(field) {
             found.append("'\(field)', which is not varied")
         }

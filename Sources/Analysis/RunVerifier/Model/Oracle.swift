@@ -23,6 +23,12 @@ struct Oracle: Sendable {
     let declared: DeclaredCandidates
     /// The first of ``texts``, which are tried for every step.
     let commonTexts: [String]
+    /// The index of the text that stands for opaque output, in a search with guesses.
+    let opaqueText: Int?
+    /// The other fields of probe results that are opaque.
+    let opaqueFields: Set<String>
+    /// The declared outputs that only conditions with constants read, so that concrete values cover them.
+    private let coveredOutputs: Set<[StepOutput]>
     /// The indices of the texts for each list of declared outputs.
     private let outputTexts: [[StepOutput]: Range<Int>]
 
@@ -33,8 +39,8 @@ struct Oracle: Sendable {
     /// The lag to try if no threshold can be found.
     private static let largeLag: Int64 = 1_000_000
 
-    init(_ binding: RunBinding, prints: [String], fullDisk: KafkaAssumptions.FullDisk? = nil) {
-        self.fullDisk = fullDisk
+    init(_ binding: RunBinding, _ assumptions: Assumptions) {
+        self.fullDisk = assumptions.kafka.fullDisk
         let boundaryValues = BoundaryValues(binding)
         self.statuses = Self.statuses(boundaryValues.comparisons(of: ["exit_status"]))
         let named = (boundaryValues.everything(about: "status")?.wholeNumbers ?? []).flatMap { [$0, $0 + 1] }
@@ -44,8 +50,19 @@ struct Oracle: Sendable {
         self.triesRefusal = boundaryValues.reads(anyOf: ["answered"])
         self.readings = OracleReadings(boundaryValues)
         self.declared = DeclaredCandidates(boundaryValues, nodes: binding.inventory.nodes)
-        var texts = Self.texts(boundaryValues.comparisons(of: Self.textFields), prints)
+        // Opaque output covers every text that the conditions mention.
+        var texts = Self.texts(
+            assumptions.guesses ? [] : boundaryValues.comparisons(of: Self.textFields),
+            assumptions.prints
+        )
         self.commonTexts = texts
+        self.opaqueText = assumptions.guesses ? texts.count : nil
+        texts += assumptions.guesses ? [""] : []
+        self.opaqueFields = assumptions.guesses ? LackedData(binding.plan, isConfigured: true).probeFields : []
+        let declared = self.declared
+        self.coveredOutputs =
+            boundaryValues.reads(anyOf: LackedData.outputFields)
+            ? [] : Set(binding.plan.states.compactMap(\.state.outputs).filter(declared.covers))
         var outputTexts: [[StepOutput]: Range<Int>] = [:]
         for outputs in binding.plan.states.compactMap(\.state.outputs) where outputTexts[outputs] == nil {
             let first = texts.count
@@ -58,12 +75,14 @@ struct Oracle: Sendable {
 
     /// Returns the indices of the texts to try for a step, of which the first is the empty text.
     func textIndices(for state: @autoclosure () -> PlanState?) -> [Int] {
-        let own = self.outputTexts.isEmpty ? nil : state()?.outputs.flatMap { self.outputTexts[$0] }
+        let outputs = self.outputTexts.isEmpty ? nil : state()?.outputs
+        let own = outputs.flatMap { self.outputTexts[$0] }
         // A file step always reports whether the file has changed: by default that it has, and here that it has not.
         if let own, state()?.action.file != nil {
             return [0, own.lowerBound]
         }
-        return Array(self.commonTexts.indices) + (own ?? 0..<0)
+        let opaque = outputs.map(self.coveredOutputs.contains) == true ? nil : self.opaqueText
+        return Array(self.commonTexts.indices) + (own ?? 0..<0) + (opaque.map { [$0] } ?? [])
     }
 
     /// Returns the inputs that the next approver of a gate may give.

@@ -32,7 +32,7 @@ struct Applicability {
     func verdict(on property: Property) -> Verdict {
         switch property {
         case .own(let index): return self.verdict(on: self.plan.properties[index], at: index)
-        case .everyPathEnds, .everyStepCanBeReached: return .holds
+        case .everyPathEnds, .everyStepCanBeReached, .nodeLeftStopped, .nextNodeDown, .allNodesDown: return .holds
         case .nothingIsRepeatedBlindly:
             return self.exploration.decisions.hasUnsafeDoubt
                 ? .holds : .notApplicable(reason: "no path leaves a command in doubt that is unsafe to repeat")
@@ -110,7 +110,7 @@ struct Applicability {
     /// The names of the steps that sent a matching action, or `nil` if none did.
     private func steps(where isMeant: (Decisions.SentAction) -> Bool) -> String? {
         let names = Set(self.sent.filter(isMeant).map { "'\($0.step)'" })
-        return names.isEmpty ? nil : names.sorted().joined(separator: ", ")
+        return names.isEmpty ? nil : names.sorted().firstFew
     }
 
     // MARK: Declared properties

@@ -28,6 +28,8 @@ struct Decisions: Sendable {
     }
 
     var sent: Set<SentAction> = []
+    /// The expressions that needed a guess.
+    var guessed: Set<String> = []
     /// The steps with a mutating action that ended in doubt, and their enclosing steps.
     var leftInDoubt: Set<StepName> = []
     /// Whether one of those actions is unsafe to repeat.
@@ -68,6 +70,7 @@ struct Decisions: Sendable {
         self.otherServices.formUnion(other.otherServices)
         self.doubted.formUnion(other.doubted)
         self.sent.formUnion(other.sent)
+        self.guessed.formUnion(other.guessed)
         self.leftInDoubt.formUnion(other.leftInDoubt)
         self.hasUnsafeDoubt = self.hasUnsafeDoubt || other.hasUnsafeDoubt
         self.outcomes.merge(other.outcomes) { $0.union($1) }

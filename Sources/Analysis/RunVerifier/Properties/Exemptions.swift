@@ -11,13 +11,19 @@ struct Exemptions {
     private let plan: Plan
     private let verification: Verification
     private let given: Set<String>
-    private let defaults: [String]
+    /// The parameters and settings whose values the user did not choose.
+    let defaults: [String]
     private let possible: Set<StaticPaths.Part>
     private let possibleWithGiven: Set<StaticPaths.Part>
     let pathsWithDefaults: StaticPaths
 
     init(_ plan: Plan, _ verification: Verification) {
-        let chosen = plan.parameters.filter { verification.binding.parameters[$0.name] != $0.defaultValue }
+        // The other values of a required parameter can be tried only if there are few.
+        let chosen = plan.parameters.filter { parameter in
+            let hasFewValues = if case .choice = parameter.kind { true } else { parameter.kind == .bool }
+            return verification.binding.parameters[parameter.name] != parameter.defaultValue
+                && !(hasFewValues && parameter.defaultValue == nil)
+        }
         let given = verification.assumptions.givenValues.union(chosen.map { "parameters.\($0.name)" })
         let all = Set(
             plan.parameters.map { "parameters.\($0.name)" } + plan.allSettings.map { "settings.\($0.setting.name)" }

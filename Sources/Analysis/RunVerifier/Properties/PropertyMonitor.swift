@@ -251,11 +251,12 @@ struct PropertyMonitor: Hashable, Sendable {
     // MARK: Property checks
 
     /// Checks all invariants that must hold when an action is decided, using the run's own knowledge.
-    mutating func decide(_ act: Action, _ machine: RunMachine, _ rules: PropertyRules) -> [Finding] {
+    mutating func decide(_ act: Action, _ machine: RunMachine, _ guesses: Guesses, _ rules: PropertyRules) -> [Finding]
+    {
         var findings: [Finding] = []
         let steps = rules.places.steps(act.step)
         for never in rules.nevers where steps.contains(never.step) && !never.isAboutTruth {
-            switch machine.evidence(for: never.condition) {
+            switch machine.evidence(for: never.condition, guesses: guesses) {
             case .holds: break
             case .fails:
                 findings.append(Finding(property: never.property, text: "the run knew that the condition was false"))

@@ -19,6 +19,10 @@ package enum Property: Hashable, Sendable {
     /// These two are checked only where ``KafkaHarm`` finds that they apply.
     case writesAreNotStoppedByUs
     case retentionFreesSpace
+    /// These three are mistakes that give a warning; see ``OutageMonitor``.
+    case nodeLeftStopped
+    case nextNodeDown
+    case allNodesDown
 
     package static let builtIn: [Property] = [
         .everyPathEnds, .everyStepCanBeReached, .nothingIsRepeatedBlindly, .dataLossIsApproved,
@@ -30,6 +34,7 @@ package enum Property: Hashable, Sendable {
 struct Finding: Hashable, Sendable {
     var property: Property
     var text: String
+    var help: String?
 }
 
 /// A plan's properties, compiled so that a path's history fits in a few bits.
@@ -78,6 +83,11 @@ final class PropertyRules: Sendable {
     let loops: [(first: StepName, then: StepName, loop: StepName)]
     let places: StepLocations
     let periods: PeriodRules
+    let outages: OutageRules?
+    let guesses: Bool
+    let trustsWaits: Bool
+    /// Whether an event may depend on a guess or on nodes that are up.
+    let mayDefer: Bool
     private let roles: [StepName: Role]
     /// The states that may send the same command, by step.
     private let sameCommandStates: [StepName: [StateID]]
@@ -87,7 +97,13 @@ final class PropertyRules: Sendable {
     /// The bits of the steps that every path must pass.
     private let passed: UInt64
 
-    init(_ walked: Plan) {
+    init(_ walked: Plan, outages: OutageRules? = nil, _ assumptions: Assumptions = Assumptions()) {
+        self.outages = outages
+        (self.guesses, self.trustsWaits) = (assumptions.guesses, assumptions.trustsWaits)
+        let declaresWaits = walked.states.contains {
+            if case .wait(let wait) = $0.state.action { wait.meansUp != nil } else { false }
+        }
+        self.mayDefer = outages != nil && (assumptions.guesses || declaresWaits)
         self.places = StepLocations(walked)
         let plan = self.places.plan
         self.plan = plan

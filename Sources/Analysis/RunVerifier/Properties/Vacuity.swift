@@ -24,7 +24,7 @@ struct Vacuity {
 
     /// Describes the reached steps that decide on values that the model does not vary.
     func fixedReadings(of verification: Verification) -> [String] {
-        let readings = FixedReadings(self.plan, verification.binding, hasLabels: verification.assumptions.isConfigured)
+        let readings = FixedReadings(self.plan, verification.binding, verification.assumptions)
         return self.plan.states.map(\.state).filter { self.exploration.reached.contains($0.step) }.flatMap { state in
             readings.read(by: state).map { "'\(state.step)' (line \(state.place.line)) depends on \($0)" }
         }

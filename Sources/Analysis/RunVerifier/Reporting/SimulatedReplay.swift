@@ -23,7 +23,7 @@ struct SimulatedReplay {
 
     init(_ setting: SearchSetting, clusterState: AbstractCluster) {
         self.setting = setting
-        self.runState = RunSearchState(setting.binding, wording: setting.view.wording)
+        self.runState = setting.firstRunState
         let initialStates = setting.rules.kinds.enumerated().map { index, kind in
             let isBehind =
                 clusterState[index].phase == .down
@@ -147,7 +147,8 @@ struct SimulatedReplay {
             // Neither model covers consumers or reassignments.
             let facts = self.clusterState.facts(of: node, asking: order.question)
             let chosen = said.facts.filter {
-                $0.key.hasPrefix("lag_") || $0.key == "reassigning" && facts[$0.key] != nil
+                $0.key.hasPrefix("lag_") || self.setting.oracle.opaqueFields.contains($0.key)
+                    || $0.key == "reassigning" && facts[$0.key] != nil
             }
             return ProbeReport(target: node, facts: facts.merging(chosen) { $1 })
         }
@@ -161,6 +162,7 @@ extension RunSearchState {
         }
         return asks[0] == asks[1] && self.whereabouts == other.whereabouts && self.clocks == other.clocks
             && self.machine.doubts.count == other.machine.doubts.count
+            && (self.deferred == nil) == (other.deferred == nil)
     }
 
     fileprivate var whereabouts: String {

@@ -31,6 +31,11 @@ package struct Trace: Sendable {
     package var isConfirmed: Bool
     /// How the trace differs in the simulator, or `nil` if it reaches the same violation there.
     package var simulatorDifference: String?
+    /// The guesses about data that the model lacks, which the path needs.
+    package var guesses: [String] = []
+    /// The value of a parameter or a setting that the path needs, as `NAME=VALUE`, if it is not the default.
+    package var otherValue: String?
+    package var help: String?
     /// The cost of the trace.
     ///
     /// Lower is better.
@@ -144,7 +149,7 @@ struct TraceBuilder {
         }
         // Several paths may reach the same run state, so take the description from the one that is shown.
         let found = replay.findings.first { $0.property == violation.property }
-        return Trace(
+        var trace = Trace(
             lines: replay.lines,
             violation: found?.text ?? violation.text,
             budget: budget,
@@ -155,6 +160,8 @@ struct TraceBuilder {
                 ? nil : replay.simulated.divergence ?? "the same events happen, but the property holds",
             weight: violation.weight
         )
+        (trace.guesses, trace.help) = (replay.guesses, found?.help)
+        return trace
     }
 }
 

@@ -17,6 +17,8 @@ struct TraceReplay {
     private(set) var simulated: SimulatedReplay
     private(set) var lines: [Trace.Line] = []
     private(set) var path: [StepName] = []
+    /// The guesses about data that the model lacks.
+    private(set) var guesses: [String] = []
     private(set) var isFaithful = true
     private(set) var findings: [Finding] = []
     /// The offset of the clock from the reported time, caused by the search's stretched deadlines.
@@ -26,7 +28,7 @@ struct TraceReplay {
 
     init(_ explorer: Explorer, clusterState: AbstractCluster) {
         self.explorer = explorer
-        self.runState = RunSearchState(explorer.setting.binding, wording: explorer.setting.view.wording)
+        self.runState = explorer.setting.firstRunState
         self.narrator = RunMachine(binding: explorer.setting.binding, digest: "verified")
         self.clusterState = clusterState
         self.simulated = SimulatedReplay(explorer.setting, clusterState: clusterState)
@@ -81,7 +83,9 @@ struct TraceReplay {
         let event = maker.event(for: move, at: self.runState, before)
         var effects: [RunEffect] = []
         do {
-            effects = try self.narrator.handle(self.runState.handle(event, self.explorer.setting.properties))
+            if let handled = try self.runState.handle(event, self.explorer.setting.properties) {
+                effects = try self.narrator.handle(handled.event, guessing: handled.guesser)
+            }
         } catch {
             self.isFaithful = false
         }
@@ -123,7 +127,7 @@ struct TraceReplay {
             }
         case .started, .resumed, .cancelled, .answer, .began, .granted, .denied, .answered, .notified, .timer, .limit,
             .deadline,
-            .settled, .triggerResolved:
+            .settled, .triggerResolved, .guessed, .nodesUp:
             break
         }
     }
@@ -192,7 +196,7 @@ struct TraceReplay {
                 )
             }
         case .printed(let ask, let text):
-            if let act = self.runState.asks[ask].act {
+            if let act = self.runState.asks[ask].act, text != self.explorer.setting.oracle.opaqueText {
                 let words = "\(act.words) prints '\(self.explorer.setting.oracle.texts[text])'"
                 self.addLine(words, line: self.line(of: act.step), importance: 4)
             }
@@ -240,7 +244,13 @@ struct TraceReplay {
                 "an operator confirms that the command \(happened ? "happened" : "did not happen")",
                 importance: 4
             )
-        case .started: break
+        case .guessed(let truth):
+            if case .guess(let question)? = self.runState.deferred?.need {
+                let guess = "\(question.text) is \(truth.map { "\($0)" } ?? "unknown")"
+                self.guesses.append(guess)
+                self.addLine("guess: \(guess)", line: self.openLine, importance: 4)
+            }
+        case .started, .nodesUp: break
         }
     }
 
@@ -265,7 +275,8 @@ struct TraceReplay {
                 self.addLine("partitions are being reassigned", line: self.openLine, importance: 3)
             }
             let text =
-                variant < alternatives || !hasText ? "" : ", with output '\(oracle.texts[variant / alternatives])'"
+                variant < alternatives || !hasText || variant / alternatives == oracle.opaqueText
+                ? "" : ", with output '\(oracle.texts[variant / alternatives])'"
             let words = (targets.isEmpty ? ["the result"] : targets.map(\.text)).map { name in
                 defer { rest /= options }
                 if let index = rules.index(of: NodeName(name)), !clusterState[index].isCut,

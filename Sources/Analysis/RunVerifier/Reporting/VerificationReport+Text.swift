@@ -3,9 +3,9 @@
 
 import RunCore
 package import RunPlan
-package import RunVocabulary
+import RunVocabulary
 
-/// The text and JSON forms of the report.
+/// The text form of the report.
 extension VerificationReport {
     /// The counterexample with the fewest faults.
     package var firstTrace: Trace? {
@@ -16,46 +16,114 @@ extension VerificationReport {
         self.items.compactMap { if case .violated(_, let trace) = $0.verdict { trace } else { nil } }
     }
 
-    package func text(of plan: Plan, took: Duration) -> String {
+    /// How much is left out so that the report fits a screen. Each level includes those before it.
+    private enum Brevity: Int, CaseIterable, Comparable {
+        case whole
+        /// The paths of warnings and the list of excused steps.
+        case withoutWarningPaths
+        /// The properties that do not apply are counted, and the durations and untried branches are shortened.
+        case withoutDetails
+        /// The properties that hold are counted.
+        case problemsOnly
+        /// Only one counterexample and the first few other problems are shown.
+        case firstProblems
+
+        static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
+    }
+
+    /// The size of the screen that a short report fits.
+    private static let screen = (rows: 30, columns: 120)
+
+    package func text(of plan: Plan, took: Duration, fitsScreen: Bool = false) -> String {
         var lines: [String] = []
-        for item in self.items {
-            switch item.verdict {
-            case .holds: lines.append("✓ \(item.text)")
-            case .open: lines.append("? \(item.text): undecided, because the search reached its limit")
-            case .notChecked(let reason): lines.append("? \(item.text): not checked: \(reason)")
-            case .narrowed(let reason): lines.append("· \(item.text), except for \(reason)")
-            case .vacuous(let reason): lines.append("· \(item.text): holds only vacuously, because \(reason)")
-            case .notApplicable(let reason): lines.append("- \(item.text): does not apply: \(reason)")
-            case .violated(let reason, let trace):
-                lines.append("✗ \(item.text)")
-                lines += trace.map { self.lines(of: $0) } ?? []
-                lines +=
-                    trace?.simulatorDifference.map {
-                        ["      the simulator does not reproduce this counterexample: \($0)"]
-                    } ?? []
-                lines.append("    ✗ \(reason)")
+        for brevity in fitsScreen ? Brevity.allCases : [.whole] {
+            lines = self.verdicts(brevity) + [""] + self.bounds(took, brevity)
+            if brevity > .whole {
+                let limit = Self.screen.columns * 2
+                lines = lines.map { $0.count > limit ? $0.prefix(limit - 1) + "…" : $0 }
+                lines.append("more      '--verbose' shows the whole report")
+            }
+            lines.append(
+                self.conclusion(plan) + (self.warnings.isEmpty ? "" : "; \(self.warnings.count.counted("warning"))")
+            )
+            guard lines.reduce(0, { $0 + max($1.count - 1, 0) / Self.screen.columns + 1 }) >= Self.screen.rows else {
+                break
             }
         }
-        lines.append("")
-        lines += self.bounds(took)
-        lines.append(self.conclusion(plan))
         return lines.joined(separator: "\n")
     }
 
-    private func lines(of trace: Trace) -> [String] {
-        trace.lines.map { line in
-            let place = line.line.map { "\(line.runbook.map { "\($0), " } ?? "")line \($0)" } ?? ""
-            let time = "T+\(Milliseconds(line.at.milliseconds).rounded)"
-            let mark = line.isInjectedFault ? "! " : "  "
-            return "    \(Self.padded(time, 9)) \(Self.padded(place, 9)) \(mark)\(line.text)"
+    private func verdicts(_ brevity: Brevity) -> [String] {
+        var (lines, undecided): ([String], [String]) = ([], [])
+        var (holding, inapplicable) = (0, 0)
+        let shown = self.items.first {
+            if case .violated(_, let trace?) = $0.verdict { trace.weight == self.firstTrace?.weight } else { false }
         }
+        for item in self.items where !self.warnings.contains(where: { $0.property == item.property }) {
+            switch item.verdict {
+            case .holds where brevity >= .problemsOnly: holding += 1
+            case .holds: lines.append("✓ \(item.text)")
+            case .open: undecided.append("? \(item.text): undecided, because the search did not finish")
+            case .notChecked(let reason): undecided.append("? \(item.text): not checked: \(reason)")
+            case .narrowed(let reason): lines.append("· \(item.text), except for \(reason)")
+            case .vacuous(let reason): lines.append("· \(item.text): holds only vacuously, because \(reason)")
+            case .notApplicable where brevity >= .withoutDetails: inapplicable += 1
+            case .notApplicable(let reason): lines.append("- \(item.text): does not apply: \(reason)")
+            case .violated(let reason, _) where brevity == .firstProblems && item.property != shown?.property:
+                lines.append("✗ \(item.text): \(reason)")
+            case .violated(let reason, let trace):
+                lines += ["✗ \(item.text)"] + (trace.map(self.lines) ?? []) + ["    ✗ \(reason)"]
+                lines += trace.map(self.remarks) ?? []
+            }
+        }
+        if brevity == .firstProblems, undecided.count > 3 {
+            undecided = undecided.prefix(2) + ["? \(undecided.count - 2) more properties are undecided or not checked"]
+        }
+        lines =
+            (holding == 0 ? [] : ["✓ \(holding) \(holding == 1 ? "property holds" : "properties hold")"]) + lines
+            + undecided
+        lines +=
+            inapplicable == 0
+            ? [] : ["- \(inapplicable) \(inapplicable == 1 ? "property does" : "properties do") not apply"]
+        for (index, warning) in self.warnings.enumerated() {
+            let faults = warning.trace.lines.filter(\.isInjectedFault).map(\.text)
+            let causes = (warning.kind == .otherValue ? nil : warning.trace.otherValue).map { [$0] + faults } ?? faults
+            let isShort = brevity > .whole && !causes.isEmpty
+            lines.append("! \(warning.text)\(isShort ? " (if \(causes.joined(separator: ", and ")))" : "")")
+            lines += brevity == .whole ? self.lines(of: warning.trace) : []
+            if self.warnings.dropFirst(index + 1).first?.help != warning.help {
+                lines.append("    help: \(warning.help)")
+            }
+        }
+        return lines
+    }
+
+    /// Says what a counterexample depends on besides its faults.
+    private func remarks(on trace: Trace) -> [String] {
+        [
+            trace.simulatorDifference.map { "the simulator does not reproduce this counterexample: \($0)" },
+            trace.guesses.isEmpty
+                ? nil
+                : "this counterexample rests on a guess about data that the model lacks: \(trace.guesses.firstFew)",
+            trace.help.map { "help: \($0)" },
+        ].compactMap { $0.map { "      \($0)" } }
+    }
+
+    private func lines(of trace: Trace) -> [String] {
+        (trace.otherValue.map { ["    with \($0):"] } ?? [])
+            + trace.lines.map { line in
+                let place = line.line.map { "\(line.runbook.map { "\($0), " } ?? "")line \($0)" } ?? ""
+                let time = "T+\(Milliseconds(line.at.milliseconds).rounded)"
+                let mark = line.isInjectedFault ? "! " : "  "
+                return "    \(Self.padded(time, 9)) \(Self.padded(place, 9)) \(mark)\(line.text)"
+            }
     }
 
     private static func padded(_ text: String, _ width: Int) -> String {
         text + String(repeating: " ", count: max(0, width - text.count))
     }
 
-    private func bounds(_ took: Duration) -> [String] {
+    private func bounds(_ took: Duration, _ brevity: Brevity) -> [String] {
         let assumed = self.assumptions
         let seconds = Double(took.components.seconds) + Double(took.components.attoseconds) / 1e18
         let rate = seconds > 0 ? Int(Double(self.exploration.states) / seconds) : 0
@@ -71,6 +139,11 @@ extension VerificationReport {
             "longest   "
                 + (self.unboundedReason ?? "\(self.worst)\(self.dominating.map { ", mostly in '\($0)'" } ?? "")"),
         ]
+        if brevity >= .withoutDetails {
+            lines[1...2] = [
+                "explored  \(self.exploration.states) states in \(Milliseconds(Int64(seconds * 1_000)).rounded)"
+            ]
+        }
         if self.hasBrokers {
             let mode = assumed.kafka.mode.map { "\($0.rawValue) mode, " } ?? ""
             let disk = assumed.kafka.fullDisk.map {
@@ -81,14 +154,25 @@ extension VerificationReport {
         if !self.quorums.isEmpty {
             lines.insert("quorums   \(self.quorums.joined(separator: ", "))", at: 1)
         }
-        if !self.hasQuorum, !self.hasBrokers, self.nodes > 0 {
+        if !self.hasQuorum, !self.hasBrokers, self.nodes > 0, brevity < .firstProblems {
             let advice = "if a role's nodes vote, pass '--config FILE' or write 'assume: { quorums: [ROLE] }'"
             lines.insert("quorums   none, so no quorum was checked; \(advice)", at: 1)
         }
-        if !self.values.isEmpty {
+        if !self.otherValues.isEmpty {
+            lines.insert("also with \(self.otherValues.joined(separator: "; "))", at: 1)
+        }
+        if !self.values.isEmpty, brevity < .firstProblems {
             lines.insert("given     \(self.values.joined(separator: ", "))", at: 1)
         }
-        if let length = self.worstInDoubt, self.unboundedReason == nil {
+        if case let guessed = self.exploration.decisions.guessed.sorted(), !guessed.isEmpty, brevity < .firstProblems {
+            let texts = guessed.map { "'\($0.split(whereSeparator: \.isWhitespace).joined(separator: " "))'" }
+            let list = brevity == .whole ? texts.joined(separator: ", ") : texts.count.counted("expression")
+            lines.append("guessed   as true, false and unknown, because the model lacks the data: \(list)")
+        }
+        if self.isGuessingIncomplete {
+            lines.append("guessed   nothing in this verdict: the search that guesses at missing data reached its limit")
+        }
+        if let length = self.worstInDoubt, self.unboundedReason == nil, brevity < .problemsOnly {
             lines.append("in doubt  a run that waits for an operator \(TimeBound.words(inDoubt: length))")
         }
         if case let services = self.exploration.decisions.otherServices, !services.isEmpty {
@@ -102,15 +186,27 @@ extension VerificationReport {
             let names = assumed.summarized.joined(separator: ", ")
             lines.append("summaries \(names): each call counts as one command, and their own steps are not checked")
         }
-        lines += self.untried.map { "untried   \($0)" }
-        for (index, gap) in self.gaps.enumerated() {
+        if brevity == .whole, self.excused.count > 4 {
+            lines.append("excused   \(self.excused.joined(separator: ", "))")
+        }
+        let isShort = brevity >= .withoutDetails && self.untried.count > 1
+        lines += (isShort ? ["\(self.untried[0]), and \(self.untried.count - 1) more"] : self.untried).map {
+            "untried   \($0)"
+        }
+        let gaps = self.gaps.prefix(brevity == .firstProblems ? 1 : brevity >= .withoutDetails ? 3 : .max)
+        for (index, gap) in gaps.enumerated() {
             lines.append("unchecked \(gap.reason)")
-            if self.gaps.dropFirst(index + 1).first?.help != gap.help {
+            if gaps.dropFirst(index + 1).first?.help != gap.help {
                 lines.append("help      \(gap.help)")
             }
         }
+        lines +=
+            gaps.count < self.gaps.count ? ["unchecked \((self.gaps.count - gaps.count).counted("more step"))"] : []
         if !self.exploration.isComplete {
             lines.append("limit     \(self.whereItEnded)")
+            if case let faults = self.exploration.statesByFaults.count - 2, faults >= 0, self.otherValues.isEmpty {
+                lines.append("          every path with at most \(faults.counted("injected fault")) was explored")
+            }
             lines.append("          \(self.stateExplosionText)")
         }
         return lines
@@ -127,6 +223,7 @@ extension VerificationReport {
         case .stateLimit:
             "\(states): the limit is \(self.assumptions.stateLimit); raise it with --max-states"
         case .memoryLimit: "\(states): the memory limit was reached; raise it with --memory"
+        case .interrupted: "\(states): the search was interrupted"
         }
     }
 
@@ -175,57 +272,6 @@ extension VerificationReport {
         let proved = self.items.count - vacuous - inapplicable
         return "\(plan.runbook): \(proved) properties hold on every path within these bounds\(rest)"
     }
-
-    package func json(of plan: Plan, took: Duration) -> JSON {
-        let seconds = Double(took.components.seconds) + Double(took.components.attoseconds) / 1e18
-        let exploration = self.exploration
-        let inDoubt = self.worstInDoubt ?? self.worst
-        return .object([
-            JSONMember("runbook", .string(plan.runbook)), JSONMember("digest", .string(plan.digest)),
-            JSONMember("proved", .bool(self.isProved)), JSONMember("complete", .bool(exploration.isComplete)),
-            JSONMember("ended_by", .string(exploration.ending.rawValue)),
-            JSONMember(
-                "assumed",
-                .object([
-                    JSONMember("nodes", .int(Int64(self.nodes))),
-                    JSONMember("beginnings", .int(Int64(self.initialStates))),
-                    JSONMember("faults", .int(Int64(self.assumptions.faults))),
-                    JSONMember("lies", .int(Int64(self.assumptions.lies))),
-                    JSONMember("crashes", .int(Int64(self.assumptions.crashes))),
-                    JSONMember("cancels", .int(Int64(self.assumptions.cancels))),
-                    JSONMember("kafka_mode", self.assumptions.kafka.mode.map { .string($0.rawValue) } ?? .null),
-                    JSONMember("min_insync_replicas", .int(Int64(self.assumptions.kafka.minInSyncReplicas))),
-                    JSONMember("values", .array(self.values.map { .string($0) })),
-                    JSONMember("summarized", .array(self.assumptions.summarized.map { .string($0) })),
-                    JSONMember("quorums", .array(self.quorums.map { .string($0) })),
-                    JSONMember("prints", .array(self.assumptions.prints.map { .string($0) })),
-                    JSONMember(
-                        "approvals",
-                        .array(self.assumptions.approvals.map(\.rawValue).sorted().map { .string($0) })
-                    ),
-                ])
-            ),
-            JSONMember("states", .int(Int64(exploration.states))),
-            JSONMember("states_found", .int(Int64(exploration.found))),
-            JSONMember("transitions", .int(Int64(exploration.transitions))),
-            JSONMember("run_states", .int(Int64(exploration.runStates))),
-            JSONMember("machine_steps", .int(Int64(exploration.machineSteps))),
-            JSONMember("cluster_states", .int(Int64(exploration.clusterStates))),
-            JSONMember("states_by_luck", .array(exploration.statesByFaults.map { .int(Int64($0)) })),
-            JSONMember(
-                "states_by_step",
-                .object(exploration.stepsWithMostStates(10).map { JSONMember($0.step.text, .int(Int64($0.states))) })
-            ),
-            JSONMember("bytes_per_state", .int(Int64(exploration.bytesPerState))),
-            JSONMember("took_ms", .int(Int64(seconds * 1_000))), JSONMember("shortest_ms", .int(self.best.count)),
-            JSONMember("longest_ms", self.unboundedReason == nil ? .int(self.worst.count) : .null),
-            JSONMember("longest_in_doubt_ms", inDoubt == PlanPreview.endless ? .null : .int(inDoubt.count)),
-            JSONMember("dominating_step", self.dominating.map { .string($0.text) } ?? .null),
-            JSONMember("untried", .array(self.untried.map { .string($0) })),
-            JSONMember("not_checked", .array(self.gaps.map(\.json))),
-            JSONMember("properties", .array(self.items.map(\.json))),
-        ])
-    }
 }
 
 extension Assumptions {
@@ -246,56 +292,6 @@ extension Assumptions {
             return "only \(words.joined())"
         }
         return "\(words.dropLast().joined(separator: ", ")) or \(last)"
-    }
-}
-
-extension VerificationReport.Item {
-    fileprivate var json: JSON {
-        var members = [JSONMember("property", .string(self.text))]
-        switch self.verdict {
-        case .holds: members.append(JSONMember("verdict", .string("holds")))
-        case .open: members.append(JSONMember("verdict", .string("open")))
-        case .notChecked(let reason):
-            members.append(JSONMember("verdict", .string("not_checked")))
-            members.append(JSONMember("reason", .string(reason)))
-        case .narrowed(let reason):
-            members.append(JSONMember("verdict", .string("narrowed")))
-            members.append(JSONMember("reason", .string(reason)))
-        case .vacuous(let reason):
-            members.append(JSONMember("verdict", .string("vacuous")))
-            members.append(JSONMember("reason", .string(reason)))
-        case .notApplicable(let reason):
-            members.append(JSONMember("verdict", .string("not_applicable")))
-            members.append(JSONMember("reason", .string(reason)))
-        case .violated(let reason, let trace):
-            members.append(JSONMember("verdict", .string("violated")))
-            members.append(JSONMember("reason", .string(reason)))
-            if let trace {
-                members.append(JSONMember("trace", .array(trace.lines.map(\.json))))
-                members.append(JSONMember("replays_in_simulator", .bool(trace.simulatorDifference == nil)))
-            }
-        }
-        return .object(members)
-    }
-}
-
-extension CoverageGaps.Gap {
-    fileprivate var json: JSON {
-        .object([
-            JSONMember("step", .string(self.state.step.text)), JSONMember("line", .int(Int64(self.state.place.line))),
-            JSONMember("reason", .string(self.reason)), JSONMember("help", .string(self.help)),
-        ])
-    }
-}
-
-extension Trace.Line {
-    fileprivate var json: JSON {
-        .object([
-            JSONMember("at_ms", .int(self.at.milliseconds)),
-            JSONMember("line", self.line.map { .int(Int64($0)) } ?? .null),
-            JSONMember("called_runbook", self.runbook.map { .string($0) } ?? .null),
-            JSONMember("bad_luck", .bool(self.isInjectedFault)), JSONMember("text", .string(self.text)),
-        ])
     }
 }
 

@@ -29,6 +29,13 @@ package struct VerificationReport: Sendable {
     }
 
     package var items: [Item]
+    package var warnings: [Warning]
+    /// The other values of parameters and settings that were searched, as `NAME=VALUE`.
+    package var otherValues: [String] = []
+    /// Whether the verdicts are those of a search without guesses, because the one with guesses reached its limit.
+    var isGuessingIncomplete = false
+    /// The parts of the plan that a verdict needs and that a default value rules out.
+    private(set) var ruledOut: Set<StaticPaths.Part> = []
     package var exploration: Exploration
     package var initialStates: Int
     package var nodes: Int
@@ -56,10 +63,13 @@ package struct VerificationReport: Sendable {
     let quorums: [String]
     /// The steps that the search did not exercise and that are not excused.
     let gaps: [CoverageGaps.Gap]
+    /// The steps that it did not exercise and that are excused.
+    let excused: [String]
 
     package init(_ verification: Verification, _ exploration: Exploration) {
         let plan = verification.binding.plan
         self.exploration = exploration
+        self.warnings = Self.outageWarnings(of: exploration)
         self.initialStates = verification.initialStates
         self.nodes = verification.binding.inventory.nodes.count
         self.assumptions = verification.assumptions
@@ -75,7 +85,7 @@ package struct VerificationReport: Sendable {
         self.unboundedReason = time.unboundedReason
         self.worstInDoubt = time.inDoubt
         self.texts = Array(
-            Oracle(verification.binding, prints: verification.assumptions.prints).commonTexts.dropFirst()
+            Oracle(verification.binding, verification.assumptions).commonTexts.dropFirst()
         )
         self.values =
             verification.binding.shownParameters.map { "\($0.name)=\($0.text)" }
@@ -92,6 +102,7 @@ package struct VerificationReport: Sendable {
         let exemptions = Exemptions(vacuity.plan, verification)
         let coverage = CoverageGaps(vacuity, exemptions, isConfigured: verification.assumptions.isConfigured)
         self.gaps = exploration.isComplete ? coverage.open : []
+        self.excused = exploration.isComplete ? coverage.exempted.map(\.name) : []
         let kafkaProperties = KafkaHarm(verification.binding, verification.rules).properties
         self.items += (Property.builtIn + kafkaProperties).map { property in
             let verdict =
@@ -100,7 +111,11 @@ package struct VerificationReport: Sendable {
                 : Self.verdict(property, exploration)
             return Item(property: property, text: property.text, verdict: verdict)
         }
+        let needed =
+            coverage.open.map { StaticPaths.Part.work($0.id) }
+            + self.items.flatMap { vacuity.bypasses(of: $0.property).map(\.part) }
         self.qualify(by: vacuity, coverage, exemptions, verification)
+        self.ruledOut = self.isProved ? [] : Set(needed.filter(exemptions.isRuledOutByDefaults))
     }
 
     /// Withdraws the verdicts that rest on paths which the search did not try.
@@ -157,7 +172,7 @@ package struct VerificationReport: Sendable {
         let exempted = coverage.exempted.filter { subjects.states.contains($0.id) }.map(\.name)
         let exceptions = exempted + bypasses.prefix(1).map { _ in "a branch" }
         return exceptions.isEmpty
-            ? .holds : .narrowed(reason: "\(exceptions.joined(separator: ", ")), which the given values rule out")
+            ? .holds : .narrowed(reason: "\(exceptions.firstFew), which the given values rule out")
     }
 
     package var isProved: Bool {
@@ -216,7 +231,7 @@ package struct VerificationReport: Sendable {
         hasChoices: Bool
     ) -> Verdict {
         func names(_ gaps: [CoverageGaps.Gap]) -> String {
-            gaps.map(\.name).joined(separator: ", ")
+            gaps.map(\.name).firstFew
         }
         let open = coverage.open.filter { $0.kind != .neverSucceeded }
         guard !open.isEmpty || !coverage.exempted.isEmpty else {
@@ -303,6 +318,9 @@ extension Property {
         case .operatorIsNotified: "a run that fails or escalates sends a notification"
         case .writesAreNotStoppedByUs: "the run blocks no writes while the quorum is lost"
         case .retentionFreesSpace: "retention is shortened only where it frees a full disk"
+        case .nodeLeftStopped: "a node can be left stopped"
+        case .nextNodeDown: "the next node can go down before the last is back"
+        case .allNodesDown: "all nodes of a role can be down at once"
         }
     }
 }
@@ -329,6 +347,14 @@ extension PlanProperty {
         case .everyChange(let after, let until):
             "every change is sent between \(after.alternatives) and \(until.alternatives)"
         }
+    }
+}
+
+extension [String] {
+    /// The first three elements, and the number of the others.
+    var firstFew: String {
+        self.count <= 4
+            ? self.joined(separator: ", ") : self.prefix(3).joined(separator: ", ") + " and \(self.count - 3) more"
     }
 }
 

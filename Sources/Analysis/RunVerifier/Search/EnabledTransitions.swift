@@ -29,6 +29,8 @@ struct EnabledTransitions: Sendable {
         var isPaidByCrash = false
         /// A node that must be partitioned, or must not be, for this transition.
         var needs: (node: Int, isCut: Bool)?
+        /// A bit mask of the nodes that must be up.
+        var needsUp: UInt16 = 0
         /// The effect of our action on the cluster when the transition is taken.
         var completes: (effect: EffectClass, number: UInt16, node: Int)?
     }
@@ -118,12 +120,17 @@ struct EnabledTransitions: Sendable {
         self.showsFollowers = setting.view.reads(anyOf: ClusterModel.leaderFields, from: live)
         self.showsLeader = self.showsFollowers || setting.view.reads(anyOf: ["mode"], from: live)
         self.readsReassigning = setting.view.reads(anyOf: ["reassigning"], from: live)
-        self.readsTexts = setting.view.reads(anyOf: Oracle.textFields, from: live)
+        self.readsTexts = setting.view.reads(anyOf: LackedData.outputFields, from: live)
         let rules = setting.rules
         guard runState.outcome == nil else {
             // Elections continue after the run, and may reveal its effects only then.
             self.readNodes = rules.mask(rules.members)
             self.keeps = setting.keeping(nil)
+            return
+        }
+        if let need = runState.deferred?.need {
+            self.add(need, rules)
+            self.keeps = setting.keeping(live)
             return
         }
         guard runState.hasBegun else {
@@ -151,6 +158,20 @@ struct EnabledTransitions: Sendable {
             self.readNodes = rules.mask(rules.kinds.indices)
         }
         self.keeps = setting.keeping(runState.machine.ahead(setting.view))
+    }
+
+    private mutating func add(_ need: DeferredEvent.Need, _ rules: ClusterModel) {
+        switch need {
+        case .guess(let question):
+            for truth in question.options {
+                self.addEdge(.guessed(truth))
+            }
+        case .nodesUp(let names):
+            let nodes = names.compactMap(rules.index)
+            self.addEdge(.nodesUp)
+            self.drafts[0].needsUp = rules.mask(nodes)
+            self.readNodes = rules.neighbours(of: nodes, asksCluster: false)
+        }
     }
 
     private mutating func addClocks(_ runState: RunSearchState, _ setting: SearchSetting) {

@@ -32,7 +32,10 @@ struct EventMaker: Sendable {
         case .cancelled: .cancelled
         case .triggerResolved: .triggerResolved
         case .answer(let ask, let variant, let lie):
-            .answer(ask, self.reports(runState.asks[ask], variant, lie, clusterState))
+            .answer(
+                ask,
+                self.hiding(self.reports(runState.asks[ask], variant, lie, clusterState), variant, ask, runState)
+            )
         case .began(let ask): .began(ask)
         case .ended(let ask, let ending):
             .ended(ask, self.report(runState.asks[ask], ending), hasHappened: ending.takesEffect)
@@ -41,7 +44,7 @@ struct EventMaker: Sendable {
         case .exited(let ask, let status):
             .ended(
                 ask,
-                CommandReport(.exited(status: status)),
+                self.hiding(CommandReport(.exited(status: status)), of: runState.asks[ask].act),
                 hasHappened: runState.asks[ask].act?.isDone(with: status) ?? false
             )
         case .granted(let ask, let inputs): .granted(ask, inputs: runState.inputs(at: ask, self.oracle)[inputs])
@@ -52,6 +55,8 @@ struct EventMaker: Sendable {
         case .limit(let index): .limit(index)
         case .deadline(let index): .deadline(index)
         case .settled(let index, let happened): .settled(index, happened: happened)
+        case .guessed(let truth): .guessed(truth)
+        case .nodesUp: .nodesUp
         case .fault, .progress: preconditionFailure("what happens in the world is no event of the run")
         }
     }
@@ -68,7 +73,44 @@ struct EventMaker: Sendable {
         if text == 0, act.setting.file != nil, report.ending == .exited(status: 0) {
             return CommandReport(report.ending, standardOutput: FileOperation.changedText)
         }
+        guard ending != .failed, text != self.oracle.opaqueText else {
+            return self.hiding(report, of: act)
+        }
         return text == 0 ? report : CommandReport(report.ending, standardOutput: self.oracle.texts[text])
+    }
+
+    /// Makes a command's output opaque, in a search with guesses.
+    private func hiding(_ report: CommandReport, of act: Action?) -> CommandReport {
+        var report = report
+        if let act, self.oracle.opaqueText != nil, act.setting.file == nil {
+            report.opaqueSource = OpaqueSource(resultOf: act.step, on: act.target)
+        }
+        return report
+    }
+
+    /// Makes the fields of a probe's answers that the model lacks opaque, in a search with guesses.
+    private func hiding(
+        _ reports: [ProbeReport],
+        _ variant: Int,
+        _ ask: Int,
+        _ runState: RunSearchState
+    ) -> [ProbeReport] {
+        guard let opaque = self.oracle.opaqueText, case .visibility(let request, let order) = runState.asks[ask] else {
+            return reports
+        }
+        let text = variant / self.oracle.combinations(for: order.question, targets: order.targets.count)
+        let hidesText = text == opaque && self.oracle.hasText(order.question)
+        let fields = self.oracle.opaqueFields.union(hidesText ? LackedData.outputFields : [])
+        guard !fields.isEmpty, let step: StepKey = runState.machine.step(awaiting: request) else {
+            return reports
+        }
+        return reports.map { report in
+            guard report.facts.count > 1, report.facts["answered"] != .bool(false) else {
+                return report
+            }
+            let hidden = OpaqueSource(resultOf: step, on: report.target).facts(fields)
+            return ProbeReport(target: report.target, facts: report.facts.merging(hidden) { $1 })
+        }
     }
 
     private mutating func reports(

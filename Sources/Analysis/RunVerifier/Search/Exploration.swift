@@ -12,6 +12,8 @@ package struct Exploration: Sendable {
         case stateLimit = "state_limit"
         /// The search reached its memory limit.
         case memoryLimit = "memory_limit"
+        /// The user stopped the search.
+        case interrupted = "interrupted"
     }
 
     /// The number of expanded states.
@@ -65,6 +67,24 @@ package struct Exploration: Sendable {
         }
         for violation in explorer.violations {
             self.violations[violation.property] = TraceBuilder(explorer).trace(of: violation)
+        }
+    }
+
+    /// Adds a search of the same runbook with another value of a parameter or a setting.
+    mutating func merge(_ other: Exploration, with value: String) {
+        self.states += other.states
+        self.found += other.found
+        self.transitions += other.transitions
+        self.runStates += other.runStates
+        self.machineSteps += other.machineSteps
+        self.ending = other.ending
+        self.reached.formUnion(other.reached)
+        self.acting.formUnion(other.acting)
+        self.outcomes.formUnion(other.outcomes)
+        self.decisions.formUnion(other.decisions)
+        for (property, var trace) in other.violations where self.violations[property] == nil {
+            trace.otherValue = value
+            self.violations[property] = trace
         }
     }
 

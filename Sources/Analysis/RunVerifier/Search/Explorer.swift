@@ -64,9 +64,9 @@ struct Explorer: Sendable {
     mutating func explore(
         from clusterStates: [AbstractCluster],
         with runner: @escaping ParallelRunner,
-        while shouldContinue: @escaping @Sendable () -> Bool
+        while shouldContinue: @escaping @Sendable (Int) -> Bool
     ) {
-        let runState = RunSearchState(self.setting.binding, wording: self.setting.view.wording)
+        let runState = self.setting.firstRunState
         let stateTables = self.parts.map { RunStateTable($0) }
         // Release the references, so that the shards are mutated in place.
         self.parts = []

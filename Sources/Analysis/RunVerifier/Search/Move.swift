@@ -33,6 +33,10 @@ enum Move: Hashable, Sendable {
     case limit(Int)
     case deadline(Int)
     case settled(Int, happened: Bool)
+    /// The truth of the condition that a deferred event needs; `nil` stands for unknown.
+    case guessed(Bool?)
+    /// The nodes that a deferred event needs are up.
+    case nodesUp
 
     struct FalseReport: Hashable, Sendable {
         var target: Int
@@ -87,7 +91,7 @@ extension Move {
         case .started, .resumed, .cancelled, .answer, .began, .ended, .printed, .exited, .granted, .denied, .answered,
             .notified,
             .timer, .triggerResolved,
-            .limit, .deadline, .settled:
+            .limit, .deadline, .settled, .guessed, .nodesUp:
             false
         }
     }

@@ -46,11 +46,17 @@ struct RunSearchState: Sendable {
         case limit(Int)
         case deadline(Int)
         case settled(Int, happened: Bool)
+        /// These two continue the deferred event.
+        case guessed(Bool?)
+        case nodesUp
     }
 
     private(set) var machine: RunMachine
     private(set) var asks: [PendingRequest] = []
     private(set) var memory: PropertyMonitor
+    private var outages = OutageMonitor()
+    private var guesses = Guesses()
+    private(set) var deferred: DeferredEvent?
     private(set) var now = Instant(milliseconds: 0)
     /// The effects of the last event, for traces and properties.
     private var effects: [RunEffect] = []
@@ -67,7 +73,12 @@ struct RunSearchState: Sendable {
     }
 
     init(_ binding: RunBinding, wording: Wording = .values) {
-        self.machine = RunMachine(binding: binding, digest: "verified", wording: wording)
+        self.machine = RunMachine(
+            binding: binding,
+            digest: "verified",
+            wording: wording,
+            isTerse: wording == .expressions
+        )
         self.memory = PropertyMonitor()
     }
 
@@ -85,7 +96,11 @@ struct RunSearchState: Sendable {
         guard self.outcome == nil else {
             return fingerprint
         }
-        self.memory.mix(into: &fingerprint, self.machine.ahead(view), rules)
+        let live = self.machine.ahead(view)
+        self.memory.mix(into: &fingerprint, live, rules)
+        rules.outages.map { self.outages.mix(into: &fingerprint, live, $0) }
+        self.guesses.mix(into: &fingerprint, live)
+        self.deferred?.mix(into: &fingerprint, view, live)
         for ask in self.asks {
             ask.mix(into: &fingerprint)
         }
@@ -109,11 +124,53 @@ struct RunSearchState: Sendable {
 
     // MARK: Events
 
-    /// Applies an event.
+    /// Applies an event, or defers it and returns `nil` if it needs a further choice.
     ///
     /// - Throws: ``ReplayError`` only if the verifier violated the machine's contract.
     @discardableResult
-    mutating func handle(_ event: Event, _ rules: PropertyRules) throws(ReplayError) -> RunEvent {
+    mutating func handle(_ choice: Event, _ rules: PropertyRules) throws(ReplayError) -> HandledEvent? {
+        let event = self.deferred?.event ?? choice
+        var script = self.deferred?.script ?? []
+        if case .guessed(let truth) = choice {
+            script.append(truth)
+        }
+        let mayEndWait = if case .answer = event { rules.mayDefer || self.outages.away != 0 } else { false }
+        let waits = mayEndWait ? self.machine.waitSubjects : [:]
+        guard rules.mayDefer else {
+            return HandledEvent(event: try self.apply(event, waits, nil, rules), guesses: nil, script: [])
+        }
+        (self.deferred, self.effects, self.findings) = (nil, [], [])
+        var next = self
+        let guesses = rules.guesses ? self.guesses : nil
+        let guesser = guesses.map { Guesser($0, script: script, lacksRunData: true) }
+        let update = try next.apply(event, waits, guesser, rules)
+        if let question = guesser?.open {
+            self.deferred = DeferredEvent(event: event, script: script, need: .guess(question))
+        } else if choice != .nodesUp, case let nodes = self.nodes(shownBy: next, waits, rules), !nodes.isEmpty {
+            self.deferred = DeferredEvent(event: event, script: script, need: .nodesUp(nodes))
+        } else {
+            self = next
+            return HandledEvent(event: update, guesses: guesses, script: script)
+        }
+        return nil
+    }
+
+    /// Returns the nodes that are up according to the waits that succeed on the way to `next`.
+    private func nodes(shownBy next: Self, _ waits: [StepKey: WaitSubjects], _ rules: PropertyRules) -> [NodeName] {
+        var nodes: [NodeName] = []
+        for case .left(let key, .succeeded, _) in waits.isEmpty ? [] : next.notes {
+            let restarted = rules.trustsWaits ? rules.outages?.names(self.outages.away) ?? [] : []
+            nodes += waits[key].map { $0.declared + $0.mentioned.filter(restarted.contains) } ?? []
+        }
+        return nodes
+    }
+
+    private mutating func apply(
+        _ event: Event,
+        _ waits: [StepKey: WaitSubjects],
+        _ guesser: Guesser?,
+        _ rules: PropertyRules
+    ) throws(ReplayError) -> RunEvent {
         self.findings = []
         let ending: Action? = if case .ended(let index, _, _) = event { Self.act(self.asks[index]) } else { nil }
         self.rememberFate(after: event)
@@ -128,10 +185,13 @@ struct RunSearchState: Sendable {
             self.hasBegun = true
         }
         let isOpen = ending.map { self.machine.runningSteps.contains($0.step) } ?? false
-        let effects = try self.machine.handle(update)
+        rules.outages.map { self.lookForReturnedNodes(in: update, $0) }
+        let effects = try self.machine.handle(update, guessing: guesser)
+        self.guesses = guesser?.guesses ?? self.guesses
         if case .ended(_, let report, _) = event, let act = ending {
             let isIgnored = effects.contains { if case .note(.ignored(.notWaitedFor)) = $0 { true } else { false } }
             self.memory.end(act, report, isWaitedFor: isOpen && !isIgnored, rules)
+            rules.outages.map { self.outages.end(act, report, $0) }
         }
         if case .resumed = event {
             // The machine reissues the requests that it still needs, and decides unsent actions again.
@@ -140,6 +200,9 @@ struct RunSearchState: Sendable {
         }
         self.memory.take(update, rules)
         for index in effects.indices {
+            if case .note(let note) = effects[index], let outages = rules.outages {
+                self.outages.take(note, waits, rules.places, outages)
+            }
             self.take(effects[index], rules)
         }
         self.effects = effects
@@ -149,6 +212,18 @@ struct RunSearchState: Sendable {
             self.trueOutcomes.removeAll { !acts.contains($0.act.effect) }
         }
         return update
+    }
+
+    /// Notes the nodes that a monitor sees serving, or that answer a `probe` step.
+    private mutating func lookForReturnedNodes(in event: RunEvent, _ rules: OutageRules) {
+        switch event {
+        case _ where self.outages.away == 0: break
+        case .observed(_, let reports, _):
+            self.outages.see(reports.filter { $0.facts["serving"] == .bool(true) }.compactMap(\.target), rules)
+        case .probed(let request, let reports, _) where self.machine.state(awaiting: request)?.action.verb == "probe":
+            self.outages.see(reports.filter { $0.facts.count > 1 }.compactMap(\.target), rules)
+        default: break
+        }
     }
 
     private mutating func rememberFate(after event: Event) {
@@ -198,6 +273,7 @@ struct RunSearchState: Sendable {
             let doubt = self.machine.doubts[index]
             let settlement = Settlement(target: doubt.target, happened: happened, by: "somebody", because: "looked")
             return .settled(doubt.step, settlement, at: self.now)
+        case .guessed, .nodesUp: preconditionFailure("no event is deferred")
         }
     }
 
@@ -260,6 +336,7 @@ struct RunSearchState: Sendable {
     private mutating func withdrawActs(_ rules: PropertyRules, where isMeant: (Action) -> Bool) {
         for case .act(let act) in self.asks where isMeant(act) {
             self.memory.withdraw(act, rules)
+            rules.outages.map { self.outages.end(act, nil, $0) }
         }
         self.asks.removeAll { if case .act(let act) = $0 { isMeant(act) } else { false } }
     }
@@ -270,7 +347,10 @@ struct RunSearchState: Sendable {
         case .probe(let request, let order): self.asks.append(.visibility(request, order))
         case .act(let act):
             self.asks.append(.act(act))
-            self.findings += self.memory.decide(act, self.machine, rules)
+            self.findings += self.memory.decide(act, self.machine, self.guesses, rules)
+            if act.effectClass.isMutating, act.target != nil, let outages = rules.outages {
+                self.findings += self.outages.decide(act, in: rules.places.steps(act.step), self.machine, outages)
+            }
         case .inquire(let act):
             let known = self.trueOutcomes.first { $0.act.effect == act.effect }?.hasHappened
             self.asks.append(.inquiry(act, isStopping: false, hasHappened: known))
@@ -297,6 +377,7 @@ struct RunSearchState: Sendable {
         case .finish(let outcome, _):
             self.asks.removeAll()
             self.findings += self.memory.finish(outcome, rules)
+            self.findings += rules.outages.map { self.outages.finish(outcome, $0) } ?? []
         }
     }
 }

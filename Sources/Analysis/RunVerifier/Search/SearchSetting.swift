@@ -42,9 +42,9 @@ final class SearchSetting: Sendable {
 
     init(_ binding: RunBinding, _ assumptions: Assumptions, deadlinePolicy: DeadlinePolicy) {
         let rules = ClusterModel(binding.inventory, kafka: assumptions.kafka)
-        let properties = PropertyRules(binding.plan)
+        let plain = PropertyRules(binding.plan)
         var runState = RunSearchState(binding)
-        _ = try? runState.handle(.started, properties)
+        _ = try? runState.handle(.started, plain)
         var limited: [Limited] = []
         for (index, property) in binding.plan.properties.enumerated() {
             if case .atMost(let most, let selection) = property {
@@ -56,6 +56,8 @@ final class SearchSetting: Sendable {
             ($0.name, rules.mask(runState.machine.nodes(selectedBy: $0.name).compactMap { rules.index(of: $0) }))
         }
         self.selections = Dictionary(names) { first, _ in first }
+        let outages = OutageRules(plain.plan, rules, selections: self.selections)
+        let properties = PropertyRules(binding.plan, outages: outages, assumptions)
         let asksReplication = Self.touching(rules.brokers.map(rules.name), by: [.wipes], binding)
             .union(
                 binding.plan.states.filter { $0.state.action.kafkaQuestions?.contains(.replication) == true }.map(\.id)
@@ -76,12 +78,17 @@ final class SearchSetting: Sendable {
         self.rules = rules
         self.membersMask = rules.mask(rules.members)
         self.properties = properties
-        self.oracle = Oracle(binding, prints: assumptions.prints, fullDisk: assumptions.kafka.fullDisk)
+        self.oracle = Oracle(binding, assumptions)
         self.harm = KafkaHarm(binding, rules)
-        self.view = PlanRelevance(of: binding.plan)
+        self.view = PlanRelevance(of: binding.plan, guessesTime: assumptions.guesses)
         self.limited = limited
         self.limits = assumptions.packed
         self.checksTrueState = properties.nevers.contains(where: \.isAboutTruth)
+    }
+
+    /// The run before its first event.
+    var firstRunState: RunSearchState {
+        RunSearchState(self.binding, wording: self.view.wording)
     }
 
     private static func touching(_ nodes: [NodeName], by effects: [EffectClass], _ binding: RunBinding) -> Set<StateID>

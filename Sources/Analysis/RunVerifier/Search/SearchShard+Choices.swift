@@ -20,6 +20,13 @@ extension SearchShard {
             if let needs = draft.needs, clusterState[needs.node].isCut != needs.isCut {
                 continue
             }
+            if draft.needsUp != 0,
+                self.setting.rules.kinds.indices.contains(where: {
+                    draft.needsUp & 1 << UInt16($0) != 0 && !clusterState[$0].isReachable
+                })
+            {
+                continue
+            }
             var choice = Choice(
                 move: draft.move,
                 price: next,

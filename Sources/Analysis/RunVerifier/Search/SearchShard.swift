@@ -44,6 +44,8 @@ struct SearchShard: Sendable {
         /// The number of its relevance mask.
         var keeping: Int
         var isOver: Bool
+        /// Whether the state exists only if certain nodes are up, so that it is no deadlock if they never are.
+        var needsNodes: Bool
     }
 
     private struct Next: Sendable {
@@ -135,7 +137,7 @@ struct SearchShard: Sendable {
     private static let timeLimit = 4_096
 
     /// Expands all of this shard's states in one layer.
-    mutating func expand(_ layer: SearchQueue.Layer, while shouldContinue: () -> Bool) {
+    mutating func expand(_ layer: SearchQueue.Layer, while shouldContinue: (Int) -> Bool) {
         guard self.queue.next == layer else {
             return
         }
@@ -146,7 +148,7 @@ struct SearchShard: Sendable {
                 self.ending = .stateLimit
                 return
             }
-            guard position % Self.timeLimit != 0 || shouldContinue() else {
+            guard position % Self.timeLimit != 0 || shouldContinue(self.store.count * self.partCount) else {
                 self.ending = .memoryLimit
                 return
             }
@@ -168,7 +170,8 @@ struct SearchShard: Sendable {
         }
         self.statesByFaults[layer.budget] += 1
         self.fill(from: state, price)
-        if self.choices.isEmpty, !self.places[Int(state.runState)].isOver {
+        if self.choices.isEmpty, !self.places[Int(state.runState)].isOver, !self.places[Int(state.runState)].needsNodes
+        {
             let finding = Finding(property: .everyPathEnds, text: "the run is deadlocked")
             self.record([finding], index, 0, price: price, layer)
         }
@@ -396,6 +399,9 @@ struct SearchShard: Sendable {
             preconditionFailure("the verifier gave the machine an event that cannot be: \(error.message)")
         }
         self.machineSteps += 1
+        if case .guess(let question)? = runState.deferred?.need {
+            self.decisions.guessed.insert(question.expression)
+        }
         self.observe(runState)
         let number = self.intern(runState)
         guard !runState.findings.isEmpty else {
@@ -449,7 +455,8 @@ struct SearchShard: Sendable {
             readNodes: card.readNodes,
             ordersKafka: card.ordersKafka,
             keeping: self.clusterStates.keeping(card.keeps),
-            isOver: card.outcome != nil
+            isOver: card.outcome != nil,
+            needsNodes: card.drafts.first?.needsUp ?? 0 != 0
         )
         self.runStates.append(runState)
         self.places.append(place)

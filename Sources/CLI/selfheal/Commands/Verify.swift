@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import Dispatch
 import Glibc
 import ProjectFiles
 import RunCore
@@ -21,8 +20,8 @@ struct Verify: ParsableCommand {
             for each violated property. No host is contacted. The result holds for the assumptions and cluster sizes \
             in the report.
 
-            Exit status: 0 if everything is proved within the bounds; 1 if a property is violated or not checked, or \
-            the search reached its limit; 2 for wrong usage.
+            Exit status: 0 if everything is proved within the bounds, even with warnings; 1 if a property is violated \
+            or not checked, or the search reached its limit or was interrupted; 2 for wrong usage.
             """
     )
 
@@ -108,6 +107,9 @@ struct Verify: ParsableCommand {
     @Option(help: "Write a Mermaid diagram of the first counterexample to this file.")
     var graph: String?
 
+    @Flag(help: "Print the whole report, even if it does not fit a screen.")
+    var verbose = false
+
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
@@ -155,58 +157,15 @@ struct Verify: ParsableCommand {
         }
         let clock = ContinuousClock()
         let began = clock.now
-        let exploration = Self.explore(verification, megabytes: self.memory)
-        let report = VerificationReport(verification, exploration)
+        let report = SearchMonitor(megabytes: self.memory).report(on: verification)
         switch self.format {
-        case .text: Terminal.output(report.text(of: plan, took: clock.now - began))
+        case .text: Terminal.output(report.text(of: plan, took: clock.now - began, fitsScreen: !self.verbose))
         case .json: Terminal.output(report.json(of: plan, took: clock.now - began).prettyText)
         }
         try self.draw(report, plan)
         guard report.isProved else {
             throw ExitCode.negativeResult
         }
-    }
-
-    /// Explores the state space on both cores.
-    ///
-    /// The result is the same as with one core.
-    private static func explore(_ verification: Verification, megabytes: Int) -> Exploration {
-        let (clock, isShown) = (ContinuousClock(), Terminal.isInteractive && Terminal.usesColour(on: STDERR_FILENO))
-        let began = clock.now
-        defer {
-            if isShown {
-                Terminal.write("\r\u{1B}[K", to: STDERR_FILENO)
-            }
-        }
-        return verification.explore(
-            with: { count, body in DispatchQueue.concurrentPerform(iterations: count, execute: body) },
-            while: {
-                let taken = Self.residentMegabytes
-                if isShown {
-                    let seconds = (clock.now - began).components.seconds
-                    Terminal.write("\rverifying for \(seconds)s, using \(taken) MB\u{1B}[K", to: STDERR_FILENO)
-                }
-                return taken < megabytes
-            }
-        )
-    }
-
-    /// The resident memory of this process, or zero if the system does not report it.
-    private static var residentMegabytes: Int {
-        guard let file = fopen("/proc/self/statm", "r") else {
-            return 0
-        }
-        defer { fclose(file) }
-        var line = [CChar](repeating: 0, count: 128)
-        guard fgets(&line, Int32(line.count), file) != nil else {
-            return 0
-        }
-        let words = line.prefix { $0 != 0 }.split(separator: CChar(UInt8(ascii: " ")))
-        let pages = words.dropFirst().first.flatMap {
-            Int(String(decoding: $0.map(UInt8.init(bitPattern:)), as: UTF8.self))
-        }
-        // A shift binds tighter than a multiplication.
-        return ((pages ?? 0) * Int(sysconf(Int32(_SC_PAGESIZE)))) >> 20
     }
 
     // MARK: Options

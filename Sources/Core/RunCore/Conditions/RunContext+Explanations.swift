@@ -30,6 +30,9 @@ extension RunContext {
 
     /// Says why a condition that should be true is false.
     func explanation(ofFalse condition: Expression, with extra: NamedValues = [:]) -> String {
+        guard !self.isTerse else {
+            return "'\(condition.text)' is false"
+        }
         guard self.wording == .values else {
             return self.quotation(ofFalse: condition, with: extra)
         }
@@ -54,6 +57,10 @@ extension RunContext {
 
     /// Says why a `require` refuses its step; `unknown` is the reason that it is unknown, if it is.
     func explanation(ofUnmet requirement: Expression, unknown: String?) -> String {
+        guard !self.isTerse else {
+            return unknown.map { self.explanation(ofUnknown: requirement, because: $0) }
+                ?? self.explanation(ofFalse: requirement)
+        }
         guard self.wording == .expressions else {
             return unknown.map { "its requirement could not be determined: \($0)" }
                 ?? "its requirement is not met: \(self.explanation(ofFalse: requirement))"

@@ -189,14 +189,16 @@ private final class NodeFields: SealableFields {
         return .map(CELMap(strings: labels))
     }
 
-    private var isOpaque: Bool {
-        self.nodes[self.place].labels[OpaqueSource.nodeMarker] != nil
+    private func isOpaque(_ field: String) -> Bool {
+        self.nodes[self.place].labels[OpaqueSource.nodeMarker].map {
+            $0.isEmpty || $0.split(separator: " ").contains(field[...])
+        } ?? false
     }
 
     /// Returns a field from the inventory.
     func observedFact(_ field: String) -> CELValue? {
         switch field {
-        case "labels" where self.isOpaque, "rack" where self.isOpaque, "ports" where self.isOpaque:
+        case "labels" where self.isOpaque(field), "rack" where self.isOpaque(field), "ports" where self.isOpaque(field):
             .opaque(OpaqueSource(name: "\(field) of \(self.nodes[self.place].name)").term)
         case "name": .string(self.nodes[self.place].name.text)
         case "voter": .bool(self.nodes[self.place].isVoter)

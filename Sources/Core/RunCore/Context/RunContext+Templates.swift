@@ -70,9 +70,7 @@ extension RunContext {
     private func render(_ template: Template, _ extra: NamedValues, as role: TextRole) throws(RenderingError) -> String
     {
         let role = self.binding.followsFirstRules && role != .address ? .plain : role
-        if self.guesser != nil, role == .url, case .expression(let first)? = template.cel.parts.first,
-            self.evaluate(first.expression, with: extra).term != nil
-        {
+        if self.guesser != nil, role == .url, self.hasOpaqueAddress(template, extra) {
             return "http://not-simulated.invalid/"
         }
         return try template.render(as: role, isConfigured: self.isConfigured) { expression in

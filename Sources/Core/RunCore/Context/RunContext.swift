@@ -11,6 +11,8 @@ import RunVocabulary
 struct RunContext: Hashable, Sendable {
     let pinned: SharedBinding
     let wording: Wording
+    /// Whether reasons are as short as possible, because no one reads them.
+    var isTerse = false
     /// The names of the iterations that have begun, by the prefix of their keys; empty if the run quotes expressions.
     var iterationNames: [String: String] = [:]
     /// The moment of the event being handled.

@@ -10,6 +10,8 @@ package import RunVocabulary
 /// It appears between guillemets in the terms of opaque values.
 package struct OpaqueSource: Hashable, Sendable {
     /// The label that marks a simulated node whose labels, rack and ports are opaque.
+    ///
+    /// Its value names those fields, separated by spaces, or is empty for all three.
     package static let nodeMarker = "(not simulated)"
 
     /// The elapsed time, which is another one at each event.

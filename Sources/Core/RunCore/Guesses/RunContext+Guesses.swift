@@ -86,6 +86,23 @@ extension RunContext {
         return .string("<\(term.withoutMarks.filter { $0 != "/" })>")
     }
 
+    /// Whether the scheme, the host or the port of a URL is opaque, for which a placeholder would be refused.
+    func hasOpaqueAddress(_ url: Template, _ extra: NamedValues) -> Bool {
+        var slashes = 0
+        for part in url.cel.parts where slashes < 3 {
+            let value: CELValue =
+                switch part {
+                case .literal(let text): .string(text)
+                case .expression(let interpolation): self.evaluate(interpolation.expression, with: extra)
+                }
+            guard value.term == nil else {
+                return true
+            }
+            slashes += value.text.count { $0 == "/" }
+        }
+        return false
+    }
+
     /// Evaluates a value that is sent to a host.
     func sentValue(of expression: CELExpression, with extra: NamedValues) -> CELValue {
         let value = self.evaluate(expression, with: extra)

@@ -26,7 +26,7 @@ extension RunContext {
         guard outcome != .notNeeded || declared != nil else {
             return nil
         }
-        var message = finish?.reason.isEmpty == false ? self.reason : self.summary(of: outcome)
+        var message = finish?.reason.isEmpty == false || self.isTerse ? self.reason : self.summary(of: outcome)
         let leftovers = self.leftovers(after: outcome)
         if prefix.isEmpty, outcome.isEarly, !leftovers.isEmpty {
             message += (message.last == "." ? "" : ".") + " Left behind: \(leftovers.text)."

@@ -160,7 +160,7 @@ struct WaitMachine: Hashable, Sendable {
             to: action.probe.results(from: self.reports, for: self.order.targets, context)
         )
         var evidence: String?
-        if self.streak == 0, context.wording == .expressions {
+        if self.streak == 0, context.wording == .expressions, !context.isTerse {
             evidence =
                 context.quotation(ofFalse: action.until, on: results)
                 ?? context.evidence(against: action.until, in: self.reports)

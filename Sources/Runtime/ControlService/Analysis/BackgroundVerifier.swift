@@ -99,8 +99,7 @@ actor BackgroundVerifier {
             return .failure(ControlFailure(.invalid, error.message))
         }
         let deadline = ContinuousClock.now + self.timeLimit
-        let exploration = verification.explore(while: { ContinuousClock.now < deadline && hasMemory() })
-        let report = VerificationReport(verification, exploration)
+        let report = verification.report { $0.explore(while: { _ in ContinuousClock.now < deadline && hasMemory() }) }
         return .success(
             PropertyReport(isPending: false, note: self.bounds(of: report), properties: report.items.map(self.verdict))
         )
@@ -112,6 +111,7 @@ actor BackgroundVerifier {
             "Explored \(report.exploration.states.counted("state")) of \(report.nodes.counted("node")), with at most "
             + "\(assumed.faults.counted("fault")), \(assumed.lies.counted("wrong or missing probe result")) and "
             + "\(assumed.crashes) engine \(assumed.crashes == 1 ? "crash" : "crashes")."
+            + report.warnings.map { " Warning: \($0.text)." }.joined()
         guard report.exploration.isComplete else {
             return "\(bounds) The search reached the daemon's limit; 'selfheal verify --config' searches further."
         }

@@ -1,0 +1,96 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// The nodes and steps that the warnings about outages concern. Sets of nodes are bit masks.
+struct OutageRules: Sendable {
+    struct Group: Sendable {
+        let role: String
+        let nodes: UInt16
+        /// Whether the model has all nodes of the role, because the runbook selects them all.
+        let isWhole: Bool
+    }
+
+    /// What the success of a step shows about the nodes that were started.
+    enum Evidence: Sendable {
+        /// A command that only reads, or has a `verify`, shows its target to be back; a local one shows all nodes.
+        case target
+        /// An operator has confirmed a manual step, or a wait has asked Kafka or ZooKeeper about the cluster.
+        case all
+    }
+
+    let model: ClusterModel
+    let groups: [Group]
+    /// The nodes that may be down together, because the runbook says so or limits them with `at_most`.
+    let mayOverlap: UInt16
+    let mayStayStopped: UInt16
+    let evidence: [StepName: Evidence]
+    /// The states that can take a node down.
+    let takingDown: [StateID]
+    /// The batch size or `serial` of each step that has one; `nil` inside if it is computed.
+    private let widths: [StepName: TargetCount?]
+    private let selections: [(name: String, nodes: UInt16)]
+
+    /// `plan` has the step names of ``StepLocations``.
+    init(_ plan: Plan, _ model: ClusterModel, selections: [String: UInt16]) {
+        func nodes(of names: [String]?) -> UInt16 {
+            names?.reduce(0) { $0 | selections[$1, default: 0] } ?? 0
+        }
+        let all = model.inventory.nodes
+        self.model = model
+        self.selections = selections.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+        self.groups = Set(all.flatMap(\.roles)).sorted().map { role in
+            Group(
+                role: role,
+                nodes: model.mask(all.indices.filter { all[$0].roles.contains(role) }),
+                isWhole: plan.allSelections.contains { $0.role == role && $0.isWholeRole }
+            )
+        }
+        let limited = plan.properties.compactMap { if case .atMost(_, let name) = $0 { name } else { nil } }
+        self.mayOverlap = plan.isForMassFailure ? .max : nodes(of: plan.assumptions?.fullStop) | nodes(of: limited)
+        self.mayStayStopped = nodes(of: plan.assumptions?.leftStopped)
+        self.takingDown = plan.states.filter { $0.state.action.acting?.effect.takesDown ?? false }.map(\.id)
+        var (evidence, widths): ([StepName: Evidence], [StepName: TargetCount?]) = ([:], [:])
+        for (_, state) in plan.states {
+            switch state.action {
+            case .run(let action):
+                widths[state.step] = .some(action.batch.computedSize == nil ? action.batch.size : nil)
+            case .forEach(let action): widths[state.step] = .some(action.computedSerial == nil ? action.serial : nil)
+            case .confirm: evidence[state.step] = .all
+            case .wait(let action) where [.kafka, .zookeeper].contains(action.probe.descriptor):
+                evidence[state.step] = .all
+            default: break
+            }
+            if let acting = state.action.acting,
+                acting.effect == .reads || acting.verify != nil && acting.effect != .stops
+            {
+                evidence[state.step] = .target
+            }
+        }
+        (self.evidence, self.widths) = (evidence, widths)
+    }
+
+    func bit(of node: NodeName?) -> UInt16 {
+        node.flatMap(self.model.index).map { 1 << UInt16($0) } ?? 0
+    }
+
+    func names(_ nodes: UInt16) -> [NodeName] {
+        self.model.kinds.indices.filter { nodes & 1 << UInt16($0) != 0 }.map(self.model.name)
+    }
+
+    /// Returns the number of nodes of a group that a step, inside these steps, is written to take down at once.
+    func width(of steps: [StepName], in group: Group) -> Int {
+        let size = group.nodes.nonzeroBitCount
+        return steps.compactMap { self.widths[$0] }.reduce(1) { min(size, $0 * ($1?.resolved(of: size) ?? size)) }
+    }
+
+    /// Says how to declare that an outage of these nodes is intended.
+    func declaration(_ key: String, for nodes: UInt16) -> String {
+        let name = self.selections.first { $0.nodes & nodes == nodes && !$0.name.contains(".") }?.name
+        return name.map { "if that is intended, write 'assume: { \(key): [\($0)] }'" }
+            ?? "if that is intended, select the nodes in 'targets' and name them in 'assume: { \(key): […] }'"
+    }
+}
