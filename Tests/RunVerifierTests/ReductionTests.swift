@@ -115,6 +115,18 @@ import Testing
         try Self.compare(prover, Prover.plan(text), first)
     }
 
+    @Test(arguments: [
+        ("has_quorum(ensemble)", true), ("ensemble.all(n, n.serving)", true), ("ensemble[0].serving", false),
+        ("ensemble.exists(n, n.name == 'zk3' && !n.serving)", false), ("ensemble.exists(n, n.mode == 'leader')", false),
+    ])
+    func `members are interchangeable only if the runbook cannot tell them apart`(when: String, isSymmetric: Bool) throws {
+        let steps = "  - { id: fix, when: \"\(when)\", run: { local: true, command: [fix], effect: wipes } }"
+        let plan = try Prover.plan(Prover.runbook(steps))
+        let (few, all) = (try Prover().verification(of: plan), try Prover(isReduced: false).verification(of: plan))
+        #expect((few.initialStates < all.initialStates) == isSymmetric)
+        try Self.compare(Prover(faults: 1), plan, when)
+    }
+
     // The state spaces of the shipped runbooks stay small enough to verify with this fault budget. The numbers of
     // states and of machine calls may exceed the baseline by a fifth.
     @Test(arguments: [

@@ -90,7 +90,9 @@ extension VerificationReport {
             let causes = (warning.kind == .otherValue ? nil : warning.trace.otherValue).map { [$0] + faults } ?? faults
             let isShort = brevity > .whole && !causes.isEmpty
             lines.append("! \(warning.text)\(isShort ? " (if \(causes.joined(separator: ", and ")))" : "")")
-            lines += brevity == .whole ? self.lines(of: warning.trace) : []
+            if brevity == .whole {
+                lines += self.lines(of: warning.trace) + (warning.property == nil ? [] : ["    ! \(warning.trace.violation)"])
+            }
             if self.warnings.dropFirst(index + 1).first?.help != warning.help {
                 lines.append("    help: \(warning.help)")
             }
@@ -166,7 +168,7 @@ extension VerificationReport {
         }
         if case let guessed = self.exploration.decisions.guessed.sorted(), !guessed.isEmpty, brevity < .firstProblems {
             let texts = guessed.map { "'\($0.split(whereSeparator: \.isWhitespace).joined(separator: " "))'" }
-            let list = brevity == .whole ? texts.joined(separator: ", ") : texts.count.counted("expression")
+            let list = brevity < .withoutDetails ? texts.joined(separator: ", ") : texts.count.counted("expression")
             lines.append("guessed   as true, false and unknown, because the model lacks the data: \(list)")
         }
         if self.isGuessingIncomplete {
