@@ -578,7 +578,7 @@ let package = Package(
             "RunVerifierTests",
             [
                 "RunCore", "RunPlan", "RunSimulator", "RunTestSupport", "RunVerifier", "RunVocabulary",
-                "RunbookCompiler", "RunbookLanguage", "RunbookSource",
+                "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML",
             ]
         ),
         tests("RunVocabularyTests", ["RunVocabulary"]),

@@ -122,7 +122,7 @@ cases:
       - { row: combined, cluster: { zookeeper: 0, controllers: combined } }
     expect:
       outcome: succeeded
-      path: [..., which_topic, ..., may_records_go, who_serves, do_they_still_run, ..., let_records_go, room_comes, has_it_room, ..., look_at_directories, restart_brokers, all_replicas, ..., quorum_for_retention, set_retention_back]
+      path: [..., which_topic, ..., may_records_go, who_serves, ..., do_they_still_run, ..., let_records_go, room_comes, has_it_room, ..., look_at_directories, restart_brokers, all_replicas, ..., quorum_for_retention, set_retention_back]
       commands: [{ kafka2: script }, { kafka1: script }, { kafka1: script }]
 
   - case: only the topic's owner can approve the deletion

@@ -227,13 +227,13 @@ steps:
         title: Check disk usage after the approval
         probe: { targets: still_short, ssh: *has_room }
         timeout: 20s
-      - id: do_they_still_run
-        title: Check the full brokers again
-        probe: { targets: still_short, kafka: { ask: [replication] } }
-        timeout: 10s
       - title: Must records still be deleted?
         if: "!steps.who_serves.results.all(r, is_yes)"
         then:
+          - id: do_they_still_run
+            title: Check the full brokers again
+            probe: { targets: still_short, kafka: { ask: [replication] } }
+            timeout: 10s
           - title: The full brokers are still running
             ensure: steps.do_they_still_run.results.all(r, applies_retention)
             else: *retention_cannot_help
