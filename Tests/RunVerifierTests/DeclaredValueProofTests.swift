@@ -61,8 +61,8 @@ import Testing
         #expect(report.areTracesReal)
     }
 
-    @Test func `a runbook is not proved if some combinations were not tried`() throws {
-        func report(flags: Int) throws -> VerificationReport {
+    @Test func `outputs with too many combinations are guessed`() throws {
+        func verify(flags: Int) throws -> VerificationReport {
             let names = (1...flags).map { "f\($0)" }
             let steps = """
                   - id: read
@@ -74,7 +74,10 @@ import Testing
                 """
             return try Prover().report(on: Prover.runbook(steps, properties: Self.limit))
         }
-        #expect(try report(flags: 2).notChecked == [])
-        #expect(try report(flags: 7).notChecked != [])
+        for flags in [2, 7] {
+            let report = try verify(flags: flags)
+            let isGuessed = try report.text(of: Prover.plan(Prover.runbook("  - pause: 1s")), took: .zero).contains("guessed")
+            #expect(report.notChecked == [] && isGuessed == (flags == 7))
+        }
     }
 }

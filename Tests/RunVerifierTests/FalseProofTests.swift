@@ -217,14 +217,14 @@ import Testing
     }
 
     @Test func `a gate that the model can never skip is reported as not proved`() throws {
-        let report = try Self.report("id: ask, \(Self.gate), when: \"run.elapsed < duration('5m')\"", Self.promote)
+        let report = try Self.report("id: ask, \(Self.gate), when: 'size(brokers) < 9'", Self.promote)
         #expect(report.untried.first == "'ask' (line 8) is never skipped")
         #expect(!report.isProved)
         #expect(report.notChecked.contains(Self.approved))
     }
 
     @Test func `a branch that is never taken is named`() throws {
-        let late = "{ when: \"run.elapsed > duration('5m')\", next: promote }"
+        let late = "{ when: 'size(brokers) > 9', next: promote }"
         let choice = "id: which, choose: [\(late), { otherwise: ask }, { if_unknown: ask }]"
         let report = try Self.report(choice, "id: ask, \(Self.gate)", Self.promote)
         #expect(report.untried.first == "'which' (line 8) never leads to 'promote' by line 8")
@@ -248,7 +248,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("false", true), ("run.elapsed > duration('8m')", false),
+        ("false", true), ("run.elapsed > duration('8m')", true),
         ("steps.look.results[0].under_replicated > 10", false),
     ])
     func `a guard with a side that cannot hold in the model proves nothing`(side: String, isProved: Bool) throws {
@@ -260,7 +260,7 @@ import Testing
     }
 
     @Test func `an unexplored exit may bypass a notification`() throws {
-        let differ = "{ when: 'steps.look.results[0].stdout != steps.look.results[1].stdout', next: end }"
+        let differ = "{ when: 'size(steps.look.results) > 9', next: end }"
         let report = try Self.report(
             "id: look, probe: { targets: brokers, ssh: { command: [say] } }",
             "id: which, choose: [\(differ), { otherwise: audit }, { if_unknown: audit }]",
@@ -301,7 +301,8 @@ import Testing
         ("int(r.stdout) > parameters.limit", true), ("r.exit_status == parameters.limit", true),
         ("r.exit_status in [3, 4]", true), ("r.exit_status > 7", true),
         ("!(r.stdout in ['a', 'b', 'c', 'd', 'e', 'f']) && r.stdout == 'g'", true),
-        ("int(r.stdout) > parameters.limit * 2", true), ("int(r.stdout) == size(brokers) * 100", false),
+        ("int(r.stdout) > parameters.limit * 2", true), ("int(r.stdout) == size(brokers) * 100", true),
+        ("r.exit_status == size(brokers) * 50", false),
     ])
     func `an action behind any probe result is found, or nothing is proved`(condition: String, isFound: Bool) throws {
         let steps = """
@@ -314,7 +315,7 @@ import Testing
     }
 
     @Test func `an unexplored failure path may send no notification`() throws {
-        let differ = "{ when: 'steps.look.results[0].stdout != steps.look.results[1].stdout', next: end }"
+        let differ = "{ when: 'size(steps.look.results) > 9', next: end }"
         let report = try Self.report(
             "id: look, probe: { targets: brokers, ssh: { command: [say] } }",
             "id: which, choose: [\(differ), { otherwise: done }]",
@@ -341,12 +342,13 @@ import Testing
     }
 
     @Test(arguments: ["protocol == 'TLSv1.2'", "names.size() > 0", "not_after > timestamp('2030-01-01T00:00:00Z')"])
-    func `a field that is not varied proves nothing`(condition: String) throws {
+    func `a field that is not varied is guessed`(condition: String) throws {
         let report = try Self.report(
             "id: look, probe: { tls: { address: 'a:1' } }",
-            "id: act, \(Self.act("[brokers[0]]")), require: \"brokers[0].serving || steps.look.results[0].\(condition)\""
+            "id: ask, \(Self.gate), when: \"steps.look.results[0].\(condition)\"",
+            Self.promote
         )
-        #expect(!report.isProved)
+        #expect(report.trace(of: Self.approved)?.guesses.count == 1)
     }
 
     @Test func `a settled command stays settled despite late results`() throws {

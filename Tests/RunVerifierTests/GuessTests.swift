@@ -104,8 +104,8 @@ import Testing
         "id: promote, request: { method: POST, url: '${{ \(json).next }}/promote', effect: promotes }",
     ])
     func `targets, loops and commands can come from missing data`(step: String) throws {
-        #expect(try Self.verify([Self.fetch, step], nodes: 2).0.violated == [Self.approved])
-        let (report, text) = try Self.verify([Self.fetch, Self.ask, step], nodes: 2)
+        #expect(try Self.verify([Self.fetch, step], head: "deadline: 1h", nodes: 2).0.violated == [Self.approved])
+        let (report, text) = try Self.verify([Self.fetch, Self.ask, step], head: "deadline: 1h", nodes: 2)
         #expect(report.isProved, "\(text)")
     }
 

@@ -50,22 +50,12 @@ import Testing
     }
 
     @Test(arguments: [
-        ([ping, promote], "pass '--config FILE'"),
-        ([ping + ", if_refused: ask, next: promote", ask, promote], "'ping' (line 6) never succeeded"),
-        (["\(promote), when: \"db[0].labels['role'] == 'replica'\""], "pass '--config FILE'"),
+        (["\(ping), require: 'size(db) > 2', if_refused: ask, next: promote", ask, promote], "'ping' (line 6) never succeeded"),
         (["\(promote), when: 'size(db) > 2'"], "needs 'size(db) > 2', which was never true"),
-        (["\(promote), when: parameters.force"], "'--param force=VALUE'"),
-        (["\(promote), when: settings.wipe"], "'--setting wipe=VALUE'"),
-        (["\(ask), when: '!parameters.force'", promote], "'--param force=VALUE'"),
+        (["\(promote), when: 'parameters.force && settings.wipe'"], "'--param force=VALUE' and '--setting wipe=VALUE'"),
         (
             ["id: each, for_each: { as: n, in: 'db.filter(n, n.name == parameters.node)' }, steps: [{ \(promote) }]"],
             "was always empty"
-        ),
-        (
-            [
-                "id: role, run: { targets: db, command: [role], effect: reads }",
-                "\(promote), when: \"steps.role.results[0].stdout.matches('^sl[a]ve$')\"",
-            ], "'--prints TEXT'"
         ),
         (
             [
@@ -84,12 +74,21 @@ import Testing
         #expect(shown.contains(hint), "\(shown)")
     }
 
+    @Test(arguments: [
+        [ping, promote], ["\(promote), when: \"db[0].labels['role'] == 'replica'\""], ["\(promote), when: settings.wipe"],
+        ["\(ask), when: '!parameters.force'", promote],
+    ])
+    func `a promotion behind a label or a default is found`(steps: [String]) throws {
+        let (report, text) = try Self.verify(steps)
+        #expect(report.violated == [Self.approved], "\(text)")
+    }
+
     @Test func `the JSON report has the verdict, the step and the fix`() throws {
-        let steps = [Self.ping, Self.promote]
+        let steps = ["\(Self.promote), when: 'size(db) > 4'"]
         let json = try Self.verify(steps).report.json(of: Prover.plan(Self.runbook(steps)), took: .seconds(1))
             .prettyText
         #expect(json.contains("\"proved\": false") && json.contains("\"verdict\": \"not_checked\""))
-        #expect(json.contains("\"step\": \"promote\"") && json.contains("pass '--config FILE'"))
+        #expect(json.contains("\"step\": \"promote\"") && json.contains("'--config FILE'"))
     }
 
     @Test(arguments: [

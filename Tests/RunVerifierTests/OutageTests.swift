@@ -90,7 +90,7 @@ import Testing
             return exploration
         }
         let text = report.text(of: plan, took: .seconds(1))
-        #expect(report.violated.contains(Property.dataLossIsApproved.text) && !text.contains("✓"), "\(text)")
+        #expect(report.violated.contains(Property.dataLossIsApproved.text) && text.contains("? every path ends: undecided"), "\(text)")
         #expect(text.contains("the search was interrupted"), "\(text)")
     }
 }

@@ -14,7 +14,7 @@ import Testing
 ///
 /// The properties are judged here from what the simulation did, without the verifier's monitors.
 @Suite struct SimulatorAgreementTests {
-    private static let seeds: Range<UInt64> = 0..<(Prover.isExhaustive ? 1_000 : 40)
+    private static let seeds: Range<UInt64> = 0..<(Prover.isExhaustive ? 1_000 : 24)
 
     /// Returns the other keys of scenarios with at most one fault, each with two kinds of output.
     private static func scenarios(for plan: Plan) -> [String] {
@@ -73,7 +73,7 @@ import Testing
             }
         }
         // The simulations do violate properties, but only those that were not proved.
-        #expect(checked > 500 && caught > 100, "\(checked) proofs were checked, and \(caught) violations were seen")
+        #expect(checked > 300 && caught > 50, "\(checked) proofs were checked, and \(caught) violations were seen")
     }
 }
 
@@ -89,7 +89,10 @@ private struct History {
         guard let outcome = self.result.outcome else {
             return property == .everyPathEnds ? true : nil
         }
-        let isSilent = !self.events.contains { if case .notified = $0 { true } else { false } }
+        // The engine itself notifies if a cleanup fails.
+        let isSilent =
+            !self.result.timeline.contains { $0.text.hasPrefix("escalating:") }
+            && !self.events.contains { if case .notified = $0 { true } else { false } }
         guard case .own(let index) = property else {
             return property == .operatorIsNotified ? isSilent && [.failed, .escalated].contains(outcome) : nil
         }

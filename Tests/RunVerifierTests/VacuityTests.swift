@@ -30,7 +30,7 @@ import Testing
 
     @Test func `nothing is proved about an unreachable action, and the report says so`() throws {
         let text = Prover.runbook(
-            Self.chosen,
+            Self.chosen.replacing("ensemble.filter(n, ", with: "ensemble.filter(n, size(ensemble) > 9 && "),
             properties: """
                   - never: { step: halt, unless: "ensemble.all(n, n.serving)" }
                   - before: { first: which, then: halt }
@@ -41,7 +41,7 @@ import Testing
         #expect(report.violated == ["every step can be reached"])
         let shown = try Self.shown(text)
         #expect(shown.contains("no path sends a command of 'halt' (line 12), so it is not verified"), "\(shown)")
-        #expect(shown.contains("give an example with '--prints TEXT' or 'assume: { prints: [...] }'"))
+        #expect(shown.contains("allow more with '--nodes'"), "\(shown)")
         #expect(shown.contains("? 'which' before 'halt': not checked: 'halt' (line 12) never sent its command"))
     }
 
@@ -91,8 +91,8 @@ import Testing
         )
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: text)
         #expect(report.violated == [])
-        let never = try Prover(begin: ["ensemble": [.up]]).report(on: text.replacing("'forced'", with: "'a' + 'b'"))
-        #expect(never.violated == ["the run can end as succeeded", "every step can be reached"])
+        let computed = try Prover(begin: ["ensemble": [.up]]).report(on: text.replacing("'forced'", with: "'a' + 'b'"))
+        #expect(computed.violated == [])
     }
 
     @Test(arguments: [("> 100", true), ("> 100 && int(steps.lag.results[0].stdout) < 100", false)])

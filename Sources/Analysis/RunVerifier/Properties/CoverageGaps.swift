@@ -140,14 +140,8 @@ struct CoverageGaps {
         if problem.contains("not in the inventory") {
             return "check the node names in the runbook, in '--param' and in the configuration"
         }
-        if !words.isDisjoint(with: ["labels", "rack"]) {
-            return self.isConfigured
-                ? "'\(state.step)' reads labels or racks; check that the configuration gives them to its nodes"
-                : "'\(state.step)' reads labels or racks, which simulated nodes do not have; pass '--config FILE'"
-        }
-        if !words.isDisjoint(with: Oracle.textFields) {
-            return
-                "'\(state.step)' depends on output; give an example with '--prints TEXT' or 'assume: { prints: [...] }'"
+        if self.isConfigured, !words.isDisjoint(with: ["labels", "rack"]) {
+            return "'\(state.step)' reads labels or racks; check that the configuration gives them to its nodes"
         }
         return "check the node names in '--param', use the real nodes with '--config FILE', "
             + "or allow more with '--nodes', '--begin', '--faults' or '--approvals'"
