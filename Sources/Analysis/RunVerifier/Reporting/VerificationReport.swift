@@ -175,6 +175,11 @@ package struct VerificationReport: Sendable {
             ? .holds : .narrowed(reason: "\(exceptions.firstFew), which the given values rule out")
     }
 
+    /// Whether a complete search left a step or a branch unexercised that a verdict needs.
+    package var hasUnexercisedParts: Bool {
+        !self.gaps.isEmpty || self.exploration.isComplete && self.items.contains { if case .notChecked = $0.verdict { true } else { false } }
+    }
+
     package var isProved: Bool {
         self.gaps.isEmpty
             && self.items.allSatisfy { item in

@@ -132,22 +132,13 @@ struct Verify: ParsableCommand {
                 SyntheticInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory(for: plan))
             }
             ?? SyntheticInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka)
-        if configuration == nil, self.nodes.isEmpty, self.format == .text, !inventory.nodes.isEmpty {
-            let names = inventory.nodes.map(\.name.text).joined(separator: ", ")
-            Terminal.printMessage("Assuming the nodes \(names); '--nodes' or '--config' changes that.")
-        }
         var assumptions = try self.assumptions(settled, nodes: inventory.nodes.map(\.name.text))
         assumptions.kafka = kafka
         assumptions.isConfigured = configuration != nil
         assumptions.givenValues = self.givenValues(plan)
-        let verification: Verification
+        var verification: Verification
         do {
-            verification = try Verification(
-                plan,
-                parameters: values,
-                inventory: inventory,
-                assumptions: assumptions
-            )
+            verification = try Verification(plan, parameters: values, inventory: inventory, assumptions: assumptions)
         } catch {
             Terminal.printMessage("\(error.message)\nhelp: \(error.help)")
             throw ExitCode.askedWrongly
@@ -157,7 +148,20 @@ struct Verify: ParsableCommand {
         }
         let clock = ContinuousClock()
         let began = clock.now
-        let report = SearchMonitor(megabytes: self.memory).report(on: verification)
+        let monitor = SearchMonitor(megabytes: self.memory)
+        var report = monitor.report(on: verification)
+        // A role that the runbook does not take down has one node at first, which some conditions cannot do with.
+        if configuration == nil, report.hasUnexercisedParts,
+            case let more = SyntheticInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka, plainSize: 3),
+            more.nodes.count > inventory.nodes.count,
+            let larger = try? Verification(plan, parameters: values, inventory: more, assumptions: assumptions)
+        {
+            (verification, report) = (larger, monitor.report(on: larger))
+        }
+        let names = verification.binding.inventory.nodes.map(\.name.text)
+        if configuration == nil, self.nodes.isEmpty, self.format == .text, !names.isEmpty {
+            Terminal.printMessage("Assuming the nodes \(names.joined(separator: ", ")); '--nodes' or '--config' changes that.")
+        }
         switch self.format {
         case .text: Terminal.output(report.text(of: plan, took: clock.now - began, fitsScreen: !self.verbose))
         case .json: Terminal.output(report.json(of: plan, took: clock.now - began).prettyText)
