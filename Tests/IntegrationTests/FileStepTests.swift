@@ -54,9 +54,9 @@ struct FileStepTests {
                 host
             )
             #expect(state == owner + "604\n700\nx\n")
-            #expect(dry.output.contains("(restarts, step"), "\(dry)")
+            #expect(dry.output.contains("(restarts, "), "\(dry)")
             let again = try await Self.run(steps, host, "--dry-run").output
-            #expect(again.contains("would not change") && !again.contains("(restarts, step"), "\(again)")
+            #expect(again.contains("would not change") && !again.contains("(restarts, "), "\(again)")
         }
     }
 

@@ -21,37 +21,46 @@ import Testing
     private static let clean = "- { id: clean, run: { local: true, command: [echo, deleting], effect: changes }"
 
     @Test(arguments: [
-        (
-            "\(Self.read) }\n\(Self.clean), when: \"steps.state.results[0].stdout != ''\" }",
-            "stopped at 'clean': it needs the result of 'state'"
-        ),
-        (
-            "\(Self.read) }\n- { id: keep, set: { code: 'steps.state.results[0].exit_status' } }\n\(Self.clean), when: code == 0 }",
-            "stopped at 'keep': it needs the result of 'state'"
-        ),
-        (
-            "\(Self.read), if_failed: clean }\n- { id: fine, finish: { outcome: not_needed } }\n\(Self.clean) }",
-            "stopped at 'state': its exit status decides the next step"
-        ),
-        (
-            "- { id: ask, request: { method: GET, url: 'http://127.0.0.1:9/' } }\n\(Self.clean), when: steps.ask.result.status == 200 }",
-            "stopped at 'clean': it needs the result of 'ask'"
-        ),
+        "\(Self.read) }\n\(Self.clean), when: \"steps.state.results[0].stdout != ''\" }",
+        "\(Self.read) }\n- { id: keep, set: { code: 'steps.state.results[0].exit_status' } }\n\(Self.clean), when: code == 0 }",
+        "\(Self.read), if_failed: clean }\n- { id: fine, finish: { outcome: not_needed } }\n\(Self.clean) }",
+        "- { id: ask, request: { method: GET, url: 'http://127.0.0.1:9/' } }\n\(Self.clean), when: steps.ask.result.status == 200 }",
     ])
-    func `a dry run stops where it would need the result of a command`(steps: String, end: String) async throws {
-        let project = try self.project(steps)
-        let run = try await project.run("run", "--dry-run", "it.yaml")
-        #expect(run.status == 0 && run.output.contains("dry run: \(end)"), "\(run)")
-        #expect(!run.output.contains("deleting") && !run.output.contains("not_needed"), "\(run)")
+    func `a command that depends on the result of another is shown under its condition`(steps: String) async throws {
+        let run = try await self.project(steps).run("run", "--dry-run", "it.yaml")
+        let line = /\nif .*:\n  would run on this machine: echo deleting  \(changes, step clean, assumed\)/
+        #expect(run.status == 0 && run.output.contains(line), "\(run)")
+        #expect(run.output.contains("1 conditional") && run.output.contains("With --run-reads"), "\(run)")
     }
 
-    @Test func `a dry run shows output as unknown in messages, and lists what it assumed`() async throws {
-        let notify =
-            "- { id: tell, notify: { channels: [oncall], message: 'disk: ${{ steps.state.results[0].stdout }}' } }"
-        let project = try self.project("\(Self.read) }\n\(notify)\n\(Self.clean) }")
-        let run = try await project.run("run", "--dry-run", "it.yaml")
-        #expect(run.output.contains("disk: (unknown: not executed in a dry run)"), "\(run)")
-        #expect(run.output.contains("assumed to succeed: 'state', 'clean'"), "\(run)")
+    @Test func `--run-reads executes reading commands up to the first change, and nothing else`() async throws {
+        let project = try self.project("")
+        let touch = { (name: String, effect: String) in
+            "- { id: \(name), run: { local: true, command: [sh, -c, 'echo full | tee \(project.directory)/\(name)'], effect: \(effect) } }"
+        }
+        let use =
+            "- run: { local: true, command: [use, '${{ steps.early.results[0].stdout.trim() }}'], effect: changes }"
+        let steps = [touch("early", "reads"), use, touch("change", "changes"), touch("late", "reads")]
+        _ = try Selfheal.write(
+            "runbook: it\nsteps:\n" + steps.joined(separator: "\n"),
+            "it.yaml",
+            in: project.directory
+        )
+        func files() throws -> Set<String> {
+            Set(try FileManager.default.contentsOfDirectory(atPath: project.directory))
+        }
+        let before = try files()
+        let plain = try await project.run("run", "--dry-run", "it.yaml")
+        #expect(plain.output.contains("use '${{ steps.early.results[0].stdout.trim() }}'"), "\(plain)")
+        #expect(try files() == before)
+        let run = try await project.run("run", "--dry-run", "--run-reads", "it.yaml", "--format", "json")
+        let document = try JSONSerialization.jsonObject(with: Data(run.output.utf8)) as? [String: Any]
+        let entries = try #require(document?["entries"] as? [[String: Any]], "\(run)")
+        #expect(entries.map { $0["executed"] as? Bool } == [true, false, false, false])
+        #expect(entries.map { $0["assumed"] as? Bool } == [false, false, true, true])
+        #expect(entries[1]["command"] as? String == "use full")
+        #expect(try files() == before.union(["early"]))
+        #expect(try await project.run("run", "--run-reads", "it.yaml").status == 2)
     }
 
     @Test(arguments: ["text", "json"])

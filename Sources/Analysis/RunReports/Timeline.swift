@@ -390,7 +390,7 @@ extension Ignored {
 
 extension String {
     /// The name with a colon, unless it is a question.
-    fileprivate var beforeClause: String {
+    var beforeClause: String {
         self.hasSuffix("?") ? self : "\(self):"
     }
 }

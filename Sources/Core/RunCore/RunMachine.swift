@@ -39,6 +39,16 @@ package struct RunMachine: Hashable, Sendable {
         self.context.work = self.context.work ?? CopyOnWriteBox(WorkLog(after: nil))
     }
 
+    /// Creates the machine of a dry run, which is driven with ``rehearse(_:)``.
+    package init(dryRunOf binding: RunBinding) {
+        self.init(binding: binding)
+        self.context.dryRun = CopyOnWriteBox(DryRunState())
+    }
+
+    mutating func updateDryRun(_ change: (inout RunContext) -> Void) {
+        change(&self.context)
+    }
+
     package var binding: RunBinding {
         self.context.binding
     }

@@ -67,11 +67,12 @@ struct PlanCommand: AsyncParsableCommand {
             configuration,
             incomplete: incomplete
         )
+        let preview = PlanPreview(showing: fitting.binding)
         switch self.format {
-        case .text: self.printText(fitting.preview, fitting.binding, configuration)
+        case .text: self.printText(preview, fitting.binding, configuration)
         case .json:
-            let limits = self.limits(of: fitting.preview, fitting.binding, configuration.watch)
-            Terminal.output(fitting.preview.json(fitting.binding.plan, limits).prettyText)
+            let limits = self.limits(of: preview, fitting.binding, configuration.watch)
+            Terminal.output(preview.json(fitting.binding.plan, limits).prettyText)
         }
     }
 
@@ -117,7 +118,8 @@ struct PlanCommand: AsyncParsableCommand {
             guard case .approve(let action) = step.state.action else {
                 return nil
             }
-            return "\(step.state.step): \(action.needed) of \(action.from.map(\.text).joined(separator: ", "))"
+            return
+                "\(step.state.origin == nil ? step.state.step.text : step.state.displayName): \(action.needed) of \(action.from.map(\.text).joined(separator: ", "))"
         }
         Terminal.output("approvals: \(gates.isEmpty ? "none" : gates.joined(separator: "; "))")
         if let text = limits.text {

@@ -8,6 +8,7 @@ import Glibc
 import ProjectFiles
 import RunCore
 import RunPlan
+import RunReports
 import RunVocabulary
 import RunbookCompiler
 import SelfhealConfiguration
@@ -46,8 +47,14 @@ struct Run: AsyncParsableCommand {
     )
     var parameterFiles: [String] = []
 
-    @Flag(help: "Probe and print the commands without running them. Stops where a command's result is needed.")
+    @Flag(help: "Probe, and print the whole job without changing anything. Commands and waits are assumed to succeed.")
     var dryRun = false
+
+    @Flag(help: "In a dry run, execute the commands and requests that only read, up to the first change.")
+    var runReads = false
+
+    @Option(help: "The output format of a dry run.")
+    var format = OutputFormat.text
 
     @Flag(help: "Print no progress.")
     var quiet = false
@@ -62,6 +69,14 @@ struct Run: AsyncParsableCommand {
 
     @Flag(help: "Pause before each command, until you confirm it at the terminal or with 'selfheal resume RUN'.")
     var step = false
+
+    func validate() throws {
+        guard self.dryRun || !self.runReads && self.format == .text else {
+            throw ValidationError(
+                "\(self.runReads ? "--run-reads" : "--format") applies only to a dry run; add --dry-run"
+            )
+        }
+    }
 
     func run() async throws {
         if let client = try self.remote.client() {
@@ -91,17 +106,7 @@ struct Run: AsyncParsableCommand {
             incomplete: incomplete ?? []
         ).binding
         if self.dryRun {
-            await StoreState(configuration: configuration).printFreezeNotice()
-            var dryRun = DryRun(
-                binding: binding,
-                configuration: configuration,
-                width: Terminal.width(of: STDERR_FILENO),
-                output: Terminal.output,
-                progress: Terminal.printMessage
-            )
-            dryRun.showsExpressions = self.expressions.isSet
-            try await dryRun.run()
-            return
+            return try await self.printDryRun(of: binding, configuration)
         }
         binding.isStepwise = self.step ? true : nil
         let remoteSession = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
@@ -120,6 +125,21 @@ struct Run: AsyncParsableCommand {
         }
         try await session.begin(binding, source: self.file)
         try await session.finish(binding.run, despiteDoubt: self.anyway)
+    }
+
+    private func printDryRun(of binding: RunBinding, _ configuration: SelfhealConfiguration) async throws {
+        await StoreState(configuration: configuration).printFreezeNotice()
+        let width = Terminal.width(of: STDERR_FILENO)
+        let empty = DryRunReport(of: binding, width: width, showsExpressions: self.expressions.isSet)
+        let dryRun = DryRun(binding: binding, configuration: configuration, runsReads: self.runReads)
+        let report = try await dryRun.run(empty) { line in
+            switch line {
+            case .job(let text) where self.format == .text: Terminal.output(text)
+            case .progress(let text) where !self.quiet: Terminal.printMessage(text)
+            case .job, .progress: break
+            }
+        }
+        Terminal.output(self.format == .json ? report.json.prettyText : report.summary.joined(separator: "\n"))
     }
 
     private func loadConfiguration() async throws -> (SelfhealConfiguration, [IncompleteChannel]?) {

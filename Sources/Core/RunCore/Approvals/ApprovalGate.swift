@@ -35,6 +35,8 @@ package struct ApprovalGate: Hashable, Sendable {
     private var granted: [PersonName] = []
     /// The inputs of the approvals so far.
     package private(set) var agreed: [InputValue] = []
+    /// The values that were visible when the gate opened, with which approvers see the commands.
+    var scopes: [Scope] = []
 
     package init(gate: Gate, requester: PersonName, requesterMayApprove: Bool) {
         precondition(gate.needed > 0, "the compiler rejects a gate that needs nobody")

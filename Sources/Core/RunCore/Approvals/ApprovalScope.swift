@@ -45,7 +45,7 @@ struct ApprovalScope {
         }
     }
 
-    private let plan: Plan
+    let plan: Plan
     private let gateName: String
     private let behind: [StateID]
     /// The steps of the gate's list that can precede it and have a cleanup, which runs after the gate.
@@ -160,6 +160,15 @@ struct ApprovalScope {
             default: self.laterNames[reference.root] != nil || stepContext.unknown[reference.root] != nil
             }
         }
+    }
+
+    /// Whether a step's result keeps the value that it has at the gate.
+    func isSettled(step: String) -> Bool {
+        step != self.gateName && !self.laterSteps.contains(step)
+    }
+
+    func isSettled(variable: String) -> Bool {
+        self.laterNames[variable] == nil
     }
 
     /// Whether a path that starts with `steps` reads the inputs or the approvers of this gate.
@@ -337,38 +346,6 @@ struct ApprovalScope {
     }
 }
 
-// MARK: - Text for approvers
-
-extension ApprovalScope {
-    /// Returns the text below the question, which lists each action with its nodes.
-    ///
-    /// Empty if no action can follow.
-    func text(_ touches: [Touch], isWhole: Bool) -> String {
-        let knownLines = touches.filter { !$0.isLater }.map { $0.line(in: self.plan) }
-        let later = touches.filter(\.isLater).map { $0.line(in: self.plan) }
-        var lines: [String] = []
-        if !knownLines.isEmpty {
-            let place = isWhole ? "Affected hosts" : "Affected hosts in this block"
-            let isAll = later.isEmpty && !self.canUndo
-            lines.append((["\(place)\(isAll ? "" : " include"):"] + knownLines).paragraph)
-        }
-        if !later.isEmpty {
-            lines.append((["Determined later:"] + later).paragraph)
-        }
-        if self.canUndo {
-            lines.append("If the run fails, completed steps are undone.")
-        }
-        return lines.map { "\n\($0)" }.joined()
-    }
-}
-
-extension [String] {
-    /// A heading with its lines indented below it.
-    fileprivate var paragraph: String {
-        self.joined(separator: "\n  ")
-    }
-}
-
 extension [ApprovalScope.Touch] {
     /// Adds an entry, merging the nodes of a step that is reached several times.
     fileprivate mutating func merge(_ touch: ApprovalScope.Touch) {
@@ -408,29 +385,6 @@ extension ApprovalScope.Touch {
         }
         return self.placed(.nodes(own + others.filter { !own.contains($0) }))
     }
-
-    /// One line of the text for approvers.
-    fileprivate func line(in plan: Plan) -> String {
-        let words = self.condition.flatMap { CELExpression.parse($0).0 }.flatMap { Paraphrase().condition($0.root) }
-        let condition = self.condition == nil ? "" : ", if \(words ?? "its 'when' condition holds")"
-        let verb = self.effect.map { "\($0.words) " } ?? ""
-        let ending = self.ending.map { " (\($0.rawValue))" } ?? ""
-        return "\(plan[self.state].title ?? self.step.text)\(ending): \(verb)\(self.placeText)\(condition)"
-    }
-
-    private var placeText: String {
-        switch self.place {
-        case .nodes(let nodes): nodes.isEmpty ? "nothing" : nodes.abbreviatedList
-        case .local: "the local machine"
-        case .request(let method): "the target of a \(method) request"
-        case .call(let runbook): "the targets of the runbook '\(runbook)'"
-        case .expression(let text):
-            CELExpression.parse(text).0.flatMap { Paraphrase().noun($0.root) }.map { "\($0), as computed later" }
-                ?? "nodes that are computed later"
-        case .foundBy(let steps):
-            "the nodes found by \(steps.map { "'\($0)'" }.joined(separator: " and "))"
-        }
-    }
 }
 
 extension RunContext {
@@ -446,7 +400,7 @@ extension RunContext {
         guard let approved = self.scopes.last(where: { $0.approved[state] != nil })?.approved[state] else {
             return nil
         }
-        let unexpectedOnes = nodes.filter { !approved.contains($0) }
+        let unexpectedOnes = nodes.filter { !approved.contains($0) && !(self.isDryRun && $0.isPlaceholder) }
         guard !unexpectedOnes.isEmpty else {
             return nil
         }
@@ -483,13 +437,5 @@ extension PlanState {
         var closed = self
         closed.routes.succeeded = .end
         return closed.destinations
-    }
-}
-
-extension EffectClass {
-    /// The name with spaces, such as `moves data`.
-    fileprivate var words: String {
-        let bytes = self.rawValue.utf8.map { $0 == UInt8(ascii: "_") ? UInt8(ascii: " ") : $0 }
-        return String(decoding: bytes, as: UTF8.self)
     }
 }

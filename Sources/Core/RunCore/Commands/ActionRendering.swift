@@ -51,6 +51,8 @@ package enum ActionRendering {
     static func render(_ action: RunAction, on target: NodeName?, _ context: RunContext) -> ActionRendering {
         let extra: NamedValues = target.map { ["target": NodeValue.value(of: $0, in: context)] } ?? [:]
         switch action.command {
+        case .service(let name, let verb) where context.isDryRun && target?.isPlaceholder == true:
+            return .command(.arguments(context.commandOnAnyNode(of: name, verb)), summary: "\(verb.rawValue) \(name)")
         case .service(let name, let verb):
             guard let target, let node = context.binding.inventory[target] else {
                 return .refused("'service' needs a target of the inventory")
@@ -125,7 +127,10 @@ extension RunContext {
                     shown += "<secret>"
                     continue
                 }
-                let value = self.sentValue(of: interpolation.expression, with: extra)
+                var value = self.sentValue(of: interpolation.expression, with: extra)
+                if self.isUndecided(value) {
+                    value = .string(interpolation.expression.placeholder)
+                }
                 guard self.uncertainty(of: value) == nil else {
                     return nil
                 }

@@ -51,6 +51,8 @@ extension TargetCommandMachine {
         case .holds: self.act(step, &context)
         case .fails:
             self.finish(.refused, reason: context.explanation(ofUnmet: requirement, unknown: nil), step, &context)
+        case .unknown(let why) where context.assumeRequirement(requirement, of: step, unknown: why):
+            self.act(step, &context)
         case .unknown(let why):
             self.finish(.refused, reason: context.explanation(ofUnmet: requirement, unknown: why), step, &context)
         }

@@ -65,6 +65,10 @@ extension TargetCommandMachine {
             self.giveUp(proof, step, &context)
             return
         }
+        guard !context.isDryRun else {
+            context.assume(.verification(order), at: step.key)
+            return self.finish(.succeeded, reason: nil, step, &context)
+        }
         let request = context.nextRequest()
         self.move(to: .verifying(proof, request), step, &context)
         context.ask(for: .probe(request, order))

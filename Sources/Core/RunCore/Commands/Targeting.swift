@@ -18,6 +18,9 @@ enum Targeting {
             return .nodes([])
         }
         let value = context.decideList(targets.nodes, of: targets.expected)
+        if let nodes = context.undecidedTargets(value, of: targets.nodes) {
+            return .nodes(nodes)
+        }
         guard case .list(let elements) = value else {
             let why = value.uncertainty.map { ": \($0)" } ?? ""
             return .refused(context.undetermined("the targets\(context.mention(of: targets.nodes))") + why)

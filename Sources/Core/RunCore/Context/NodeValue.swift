@@ -11,7 +11,7 @@ enum NodeValue {
 
     static func value(of name: NodeName, in context: RunContext) -> CELValue {
         guard let place = context.pinned.place(of: name) else {
-            return .unknown(.notInInventory(name))
+            return context.undecidedNode(name) ?? .unknown(.notInInventory(name))
         }
         return context.value(ofNodeAt: place)
     }

@@ -60,6 +60,9 @@ extension RunContext {
     ///
     /// It is unknown if the inventory lacks some of its nodes, because a majority of the rest would be wrong.
     private func list(of selection: ResolvedSelection, _ name: String) -> CELValue {
+        guard !selection.isUndecided else {
+            return .undecided
+        }
         guard selection.missing.isEmpty else {
             return .unknown(.notInInventory(selection.missing, selection: name))
         }
@@ -93,6 +96,8 @@ extension RunContext {
         case "step": .string(self.failedStep)
         case "trigger_resolved": .bool(self.isTriggerResolved)
         case "id": .string(self.binding.run.text)
+        case "now" where self.dryRun?.value.hasChanged == true: .undecided
+        case "elapsed" where self.dryRun?.value.assumed.isEmpty == false: .undecided
         case "now": self.now.value
         case "requested_by": .string(self.binding.requestedBy.text)
         case "elapsed": Fact.span(self.now.elapsed(since: self.startedAt)).value

@@ -17,7 +17,7 @@ extension RunContext {
     func outgoingText(of template: Template, with extra: NamedValues = [:], as role: TextRole = .plain) -> String? {
         self.exactText(of: template, with: extra, as: role).map {
             ReferenceText.outgoing($0, sealed: self.sealing.exactText(of: template, with: extra, as: role))
-        }
+        } ?? self.textWithPlaceholders(of: template, with: extra)
     }
 
     /// A context that evaluates expressions with sealed references.

@@ -18,6 +18,10 @@ extension RunContext {
             case .literal(let literal): text += literal
             case .expression(let interpolation):
                 let value = self.sentValue(of: interpolation.expression, with: extra)
+                guard !self.isUndecided(value) else {
+                    text += interpolation.expression.placeholder
+                    continue
+                }
                 text +=
                     self.partialText(of: interpolation.expression, insteadOf: value, with: extra)
                     ?? value.uncertainty.map { "(unknown: \($0))" } ?? value.text

@@ -50,6 +50,8 @@ struct RunContext: Hashable, Sendable {
     var grants: [CopyOnWriteBox<Grant>] = []
     /// `nil` unless the run is a retry, or is replayed to prepare one.
     var work: CopyOnWriteBox<WorkLog>?
+    /// `nil` unless this is a dry run.
+    var dryRun: CopyOnWriteBox<DryRunState>?
     /// The actions that ended in doubt and are unresolved.
     ///
     /// An operator must resolve any that remain when the run ends.
@@ -146,6 +148,10 @@ struct RunContext: Hashable, Sendable {
             self.effects.reserveCapacity(Self.usualEffects)
         }
         self.effects.append(effect)
+    }
+
+    var effectCount: Int {
+        self.effects.count
     }
 
     mutating func takeEffects() -> [RunEffect] {
@@ -393,6 +399,9 @@ struct RunContext: Hashable, Sendable {
 
     func resolve(_ selections: [Selection]) -> [ResolvedSelection] {
         selections.map { selection in
+            if self.isUndecided(selection) {
+                return ResolvedSelection(name: selection.name, places: [], nodes: [], missing: [], isUndecided: true)
+            }
             if let parameter = selection.parameter {
                 let nodes = self.parameter(parameter).map(NodeValue.names) ?? []
                 let places = nodes.compactMap { self.pinned.place(of: $0) }
@@ -431,6 +440,8 @@ struct ResolvedSelection: Hashable, Sendable {
     let missing: [NodeName]
     /// A label whose wanted value is unknown, which makes the selection unknown.
     var unknownLabel: String?
+    /// Whether it depends on a value that a dry run does not know.
+    var isUndecided = false
 }
 
 // MARK: - Verifier support

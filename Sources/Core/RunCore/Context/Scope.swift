@@ -195,8 +195,17 @@ final class StepRecord: Hashable, Sendable {
     let isSingle: Bool
     /// The ``DeclaredFields``.
     let declared: [CELRecord.Field]
+    /// The fields whose values a dry run does not know.
+    private let undecided: [String]
 
-    init(of name: StepName, _ completion: StepCompletion, isSingle: Bool, declared: [CELRecord.Field]) {
+    init(
+        of name: StepName,
+        _ completion: StepCompletion,
+        isSingle: Bool,
+        declared: [CELRecord.Field],
+        undecided: [String] = []
+    ) {
+        self.undecided = undecided
         self.declared = declared
         self.name = name
         self.outcome = completion.outcome
@@ -230,6 +239,21 @@ final class StepRecord: Hashable, Sendable {
         self.branches = branches
         self.isSingle = false
         self.declared = declared
+        self.undecided = []
+    }
+
+    /// Returns a copy in which these fields are undecided.
+    func hiding(_ fields: [String]) -> StepRecord {
+        var completion = StepCompletion(self.outcome ?? .skipped)
+        (completion.runOutcome, completion.results) = (self.runOutcome, self.results)
+        (completion.items, completion.branches) = (self.items, self.branches)
+        return StepRecord(
+            of: self.name,
+            completion,
+            isSingle: self.isSingle,
+            declared: self.declared.map { fields.contains($0.name) ? CELRecord.Field($0.name, .undecided) : $0 },
+            undecided: Set(self.undecided + fields).sorted()
+        )
     }
 
     /// Returns a field that all unreached steps share, or `nil` for a field that depends on the verb.
@@ -246,6 +270,9 @@ final class StepRecord: Hashable, Sendable {
 
     /// Returns one field of ``value``, or `nil` if there is no such field.
     func value(of field: String) -> CELValue? {
+        guard !self.undecided.contains(field) else {
+            return .undecided
+        }
         switch field {
         case "succeeded": return .bool(self.outcome == .succeeded)
         case "outcome": return .string(self.runOutcome?.rawValue ?? self.outcome?.rawValue ?? "")
@@ -279,6 +306,7 @@ final class StepRecord: Hashable, Sendable {
             || left.name == right.name && left.outcome == right.outcome && left.runOutcome == right.runOutcome
                 && left.results == right.results && left.items == right.items && left.branches == right.branches
                 && left.isSingle == right.isSingle && left.declared.map(\.value) == right.declared.map(\.value)
+                && left.undecided == right.undecided
     }
 
     func hash(into hasher: inout Hasher) {

@@ -30,8 +30,18 @@ package struct StepLabel: Hashable, Sendable {
         guard plan[region].role == .undo || plan[region].role == .cleanup else {
             return self.state.shownTitle
         }
-        let owner = plan.regions.lazy.flatMap(\.states).first { $0.undo == region || $0.cleanup == region }
+        let owner = plan.owner(of: region)
         return (self.state.title ?? owner?.title).map { "\(plan[region].role == .undo ? "Undo" : "Cleanup"): \($0)" }
+    }
+
+    /// The kind of list that the step is in.
+    package var role: RegionRole {
+        self.pinned.binding.plan[self.planned.id.region].role
+    }
+
+    /// The step that it reverses, if it is an undo or a cleanup.
+    package var owner: PlanState? {
+        self.pinned.binding.plan.owner(of: self.planned.id.region)
     }
 
     /// The title or else the id, with the iteration.
@@ -49,6 +59,13 @@ package struct StepLabel: Hashable, Sendable {
     }
 }
 
+extension Plan {
+    /// Returns the step whose undo or cleanup a region is.
+    package func owner(of region: RegionID) -> PlanState? {
+        self.regions.lazy.flatMap(\.states).first { $0.undo == region || $0.cleanup == region }
+    }
+}
+
 extension PlanState {
     /// The title, or for a condition with neither title nor id its paraphrase.
     package var shownTitle: String? {
@@ -57,6 +74,16 @@ extension PlanState {
         }
         let text = check.condition.paraphrase ?? "the condition in line \(self.place.line) holds"
         return "\(check.form == .ensure ? "Ensure that" : "If") \(text)"
+    }
+
+    /// The title, or else the id, or else the verb and the line; never a generated key.
+    package var displayName: String {
+        self.shownTitle ?? (self.origin == nil ? self.step.text : "\(self.action.verb) in line \(self.place.line)")
+    }
+
+    /// The ``displayName`` inside a sentence.
+    package var mention: String {
+        self.shownTitle != nil || self.origin == nil ? "'\(self.displayName)'" : "the \(self.displayName)"
     }
 
     /// The verb and the condition of an `if` or an `ensure`.

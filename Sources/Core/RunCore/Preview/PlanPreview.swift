@@ -10,12 +10,12 @@ package import RunVocabulary
 /// It renders commands with the same code as real runs. A value that depends on a probe is shown as its expression and
 /// a bound.
 package struct PlanPreview: Sendable {
-    private var context: RunContext
+    var context: RunContext
     /// The current runbook's selections whose nodes are known.
-    private var selections: Set<String> = []
+    var selections: Set<String> = []
     private let plan: Plan
     private let maxProbeDuration: Milliseconds
-    private var bounds: ListBound
+    var bounds: ListBound
     package private(set) var steps: [Step] = []
     /// The calls that are certain to be refused because they override a fixed parameter.
     package private(set) var overridingCalls: [(place: Place, reason: String)] = []
@@ -35,10 +35,12 @@ package struct PlanPreview: Sendable {
     /// The minimum time until a `finish`, for each visited list.
     private var finishings: [RegionID: Milliseconds] = [:]
     /// The durations that make the worst case unbounded.
-    private var unbounded: [Unbounded] = []
+    var unbounded: [Unbounded] = []
     /// Variables that can grow each time they are set.
-    private let growing: Set<String>
+    let growing: Set<String>
     private let unsettled: Set<StepName>
+    /// `nil` if only parameters, settings and selections count as known.
+    var known: KnownValues?
 
     /// The nodes that a selection names and the inventory does not have.
     package func unknownNodes(of selection: Selection) -> [NodeName] {
@@ -68,6 +70,16 @@ package struct PlanPreview: Sendable {
     ///
     /// The `unsettled` steps are assumed to wait in doubt indefinitely.
     package init(of binding: RunBinding, unsettled: Set<StepName> = []) {
+        self.init(of: binding, unsettled: unsettled, known: nil)
+    }
+
+    /// Creates a preview for people, whose commands also have the values of variables and loops where those are known.
+    package init(showing binding: RunBinding) {
+        self.init(of: binding, unsettled: [], known: KnownValues(in: binding.plan))
+    }
+
+    init(of binding: RunBinding, unsettled: Set<StepName>, known: KnownValues?) {
+        self.known = known
         self.unsettled = unsettled
         var context = RunContext(binding: binding)
         context.resolveSelections()
@@ -110,6 +122,7 @@ package struct PlanPreview: Sendable {
         (self.steps, self.unbounded, self.overridingCalls) = ([], [], [])
         (self.worstOfCleanup, self.worstOfUndoing) = (.zero, .zero)
         self.cleanupTime = .zero
+        self.context.scopes = self.known == nil ? [] : [Scope()]
         let main = self.add(Plan.main, depth: 0)
         self.cleanupTimeOfMain = self.cleanupTime
         (self.worst, self.dominating, self.shortest) = (
@@ -161,10 +174,19 @@ package struct PlanPreview: Sendable {
         let states = self.plan[region].states
         var times: [(best: Milliseconds, worst: Milliseconds)] = []
         var cleanups = Milliseconds.zero
+        let outside = (self.context.scopes, self.known)
+        defer {
+            // `on_failure` and `finally` see the values of the main list.
+            if region != Plan.main {
+                (self.context.scopes, self.known) = outside
+            }
+        }
+        self.known?.enter(region, of: self.plan, &self.context)
         for (place, state) in states.enumerated() {
             let elements = self.elements(of: state.action)
             let targets = elements?.targets ?? self.targets(of: state.action)
             self.remember(state, targets)
+            self.rememberValues(of: state)
             let index = self.steps.count
             self.steps.append(
                 Step(
@@ -287,6 +309,9 @@ package struct PlanPreview: Sendable {
             self.overridingCalls.append((state.place, reason))
         }
         self.context.scopes.append(Scope(frame: frame))
+        let iterations = self.known?.iterations ?? []
+        defer { self.known?.iterations = iterations }
+        self.known?.iterations = []
         self.know(call.selections)
         let known = self.unbounded.count
         var main = self.add(call.regions.main, depth: depth + 1)
@@ -310,7 +335,11 @@ package struct PlanPreview: Sendable {
         // A width that is known only at run time can be anything from one to all.
         let serial = try? loop.serial(by: self.knownValue)
         let (narrowest, widest) = (serial ?? .number(1), serial ?? .percent(100))
+        let outside = self.known
+        let list = self.list(loop.elements)
+        self.known?.iterate(loop.name, over: list)
         let body = self.add(loop.body, depth: depth + 1)
+        self.known = outside
         if self.serializesActions(state) {
             self.cleanupTime = self.cleanupTime * max(widest.resolved(of: elements?.most ?? Int(Int32.max)), 1)
         }
@@ -341,7 +370,7 @@ package struct PlanPreview: Sendable {
     /// Returns the maximum number of rounds for up to `count` items.
     ///
     /// Counts above 1,000 need not be tried, because they take no more rounds for any percentage.
-    private static func most(upTo count: Int, isCertain: Bool, _ rounds: (Int) -> Int) -> Int {
+    static func most(upTo count: Int, isCertain: Bool, _ rounds: (Int) -> Int) -> Int {
         isCertain || count < 1 ? rounds(count) : (1...min(count, 1_000)).reduce(rounds(count)) { max($0, rounds($1)) }
     }
 
@@ -365,181 +394,5 @@ package struct PlanPreview: Sendable {
         }
         let stopping = self.plan.holds(in: state) { $0.action.acting != nil } ? Self.stopping : .zero
         return min(worst, deadline + stopping + self.cleanupTime)
-    }
-
-    // MARK: Steps
-
-    private func targets(of action: PlanAction) -> TargetPreview? {
-        switch action {
-        case .probe(let action): action.targets.map { self.nodes($0.nodes, $0.expected) }
-        case .wait(let action): action.targets.map { self.nodes($0.nodes, $0.expected) }
-        case .run(let action): action.targets.map { self.nodes($0.nodes, $0.expected) }
-        case .forEach, .request, .approve, .confirm, .notify, .choose, .parallel, .call, .set, .pause, .finish: nil
-        }
-    }
-
-    /// The elements of a loop.
-    private struct Elements {
-        /// The maximum count, or `nil` if it is unbounded.
-        var most: Int?
-        /// Whether `most` is the exact count.
-        var isExact: Bool
-        /// `nil` if the elements are not known to be nodes.
-        var targets: TargetPreview?
-    }
-
-    private func elements(of action: PlanAction) -> Elements? {
-        guard case .forEach(let loop) = action else {
-            return nil
-        }
-        if let elements = self.list(loop.elements) {
-            let names = elements.map { NodeValue.names(in: $0) }
-            let areNodes = names.allSatisfy { $0.count == 1 }
-            return Elements(most: elements.count, isExact: true, targets: areNodes ? .nodes(names.flatMap { $0 }) : nil)
-        }
-        let extent = self.bounds.extent(loop.elements.cel.root)
-        let targets = extent.nodes.map { nodes in
-            TargetPreview.computed(
-                expression: loop.elements.text,
-                atMost: self.bounds.nodeCount(extent),
-                among: self.candidates(nodes)
-            )
-        }
-        return Elements(most: extent.most, isExact: false, targets: targets)
-    }
-
-    /// Returns the value if it is the same in every run, and unknown otherwise.
-    private func certainValue(of expression: Expression) -> CELValue {
-        let known = self.selections.union(Self.fixedNames)
-        let isCertain =
-            expression.reads.isEmpty && expression.cel.referencedPaths.allSatisfy { known.contains($0.root) }
-        return isCertain ? self.context.evaluate(expression) : .unknown(CELUnknown("known only at run time"))
-    }
-
-    private func knownValue(of expression: Expression) -> CELValue? {
-        let value = self.certainValue(of: expression)
-        return value.uncertainty == nil ? value : nil
-    }
-
-    private static let fixedNames: Set<String> = ["parameters", "settings", "cluster", "clusters"]
-
-    private func list(_ expression: Expression) -> [CELValue]? {
-        if case .list(let elements) = self.certainValue(of: expression) { elements } else { nil }
-    }
-
-    private func nodes(_ expression: Expression, _ expected: ClosedRange<Int>?) -> TargetPreview {
-        if let elements = self.list(expression) {
-            return .nodes(elements.flatMap { NodeValue.names(in: $0) })
-        }
-        let extent = self.bounds.extent(expression.cel.root)
-        let most = self.bounds.nodeCount(extent)
-        return .computed(
-            expression: expression.text,
-            atMost: min(most, expected?.upperBound ?? most),
-            among: self.candidates(extent.nodes)
-        )
-    }
-
-    private func candidates(_ nodes: Set<NodeName>?) -> [NodeName] {
-        self.context.binding.inventory.nodes.map(\.name).filter { nodes?.contains($0) ?? true }
-    }
-
-    /// Records the bounds of the values that later steps can refer to.
-    private mutating func remember(_ state: PlanState, _ targets: TargetPreview?) {
-        let extent = targets.map { ListBound.Extent(most: $0.most, nodes: Set($0.candidates)) }
-        switch state.action {
-        case .probe, .wait, .run, .request:
-            // A probe that the engine sends itself has one result.
-            self.bounds.results[state.step.text] = extent ?? ListBound.Extent(most: 1, nodes: nil)
-        case .forEach, .approve, .confirm, .notify, .choose, .parallel, .call, .set, .pause, .finish: break
-        }
-        switch state.action {
-        case .set(let values):
-            for value in values {
-                // A variable may be set in several places, so join the bounds.
-                var fresh = self.bounds.extent(value.value.cel.root)
-                if let list = self.list(value.value), fresh.nodes != nil {
-                    fresh = ListBound.Extent(most: list.count, nodes: Set(list.flatMap { NodeValue.names(in: $0) }))
-                }
-                if self.growing.contains(value.name) {
-                    (fresh.most, fresh.inner) = (nil, nil)
-                }
-                self.bounds.names[value.name] = self.bounds.names[value.name].map { $0.joined(with: fresh) } ?? fresh
-            }
-        // The loop variable is one element, which may itself be a list.
-        case .forEach(let loop):
-            let most = self.bounds.extent(loop.elements.cel.root).inner
-            self.bounds.names[loop.name] = ListBound.Extent(most: most, nodes: extent?.nodes)
-        case .probe, .wait, .run, .request, .approve, .confirm, .notify, .choose, .parallel, .call, .pause, .finish:
-            break
-        }
-    }
-
-    private var renderer: PreviewRendering {
-        PreviewRendering(context: self.context, knownNames: self.selections.union(Self.fixedNames))
-    }
-
-    // MARK: Time
-
-    /// The time that a command may take to stop after its timeout.
-    package static let stopping = Milliseconds.seconds(15)
-
-    /// Returns the worst-case duration for one target, including all attempts.
-    private func longest(
-        _ action: ActionSpecification,
-        _ retry: Retry?,
-        _ computed: Milliseconds?
-    ) -> Milliseconds {
-        let timeout = computed ?? action.timeout
-        let attempts = retry?.attempts ?? 1
-        let waits = (1..<max(attempts, 1)).reduce(Milliseconds.zero) { sum, number in
-            sum + (retry?.wait(before: number + 1) ?? .zero)
-        }
-        let one = timeout + Self.stopping + (action.verify == nil ? .zero : timeout)
-        let all = one * attempts + waits
-        return retry?.within.map { min(all, $0 + one) } ?? all
-    }
-
-    /// Evaluates a duration, or returns `endless` if it is known only at run time.
-    private mutating func length(_ expression: Expression, of state: PlanState) -> Milliseconds {
-        guard case .duration(let duration) = self.certainValue(of: expression) else {
-            self.unbounded.append(Unbounded(step: state.step, expression: expression.text))
-            return Self.endless
-        }
-        return Milliseconds(nanoseconds: duration.nanoseconds)
-    }
-
-    private mutating func times(
-        of state: PlanState,
-        _ targets: TargetPreview?,
-        batch: Batch?
-    ) -> (best: Milliseconds, worst: Milliseconds) {
-        let timeout = state.timeout.map { self.length($0, of: state) }
-        switch state.action {
-        case .probe(let action): return (.zero, timeout ?? action.timeout)
-        case .wait(let action):
-            let least = action.every * (action.consecutive - 1)
-            return (least, (timeout ?? action.timeout) + action.probeTimeout)
-        case .approve(let action), .confirm(let action): return (.zero, action.timeout)
-        case .pause(let length):
-            let span = self.length(length, of: state)
-            return (span == Self.endless ? .zero : span, span)
-        case .run(let action):
-            // A size that is known only at run time is stored as 1, which takes longest.
-            let batch = batch ?? action.batch
-            let count = max(targets?.most ?? 1, 1)
-            let isCertain = if case .computed = targets { false } else { true }
-            let batches = Self.most(upTo: count, isCertain: isCertain) { batch.count(of: $0) }
-            let pause = batch.computedPause.flatMap { batches > 1 ? self.length($0, of: state) : nil } ?? batch.pause
-            let pauses = pause * (batches - 1)
-            let one = state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero
-            // Mutating commands with `require` run one at a time, regardless of the batch size.
-            let isSingle = state.require != nil && action.fullEffect.isMutating
-            let least = batch.computedSize == nil && batch.computedPause == nil ? pauses : .zero
-            return (least, one * (isSingle ? count : batches) + pauses)
-        case .request: return (.zero, state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero)
-        case .notify: return (.zero, Notice.maxDeliveryTime)
-        case .choose, .set, .finish, .forEach, .parallel, .call: return (.zero, .zero)
-        }
     }
 }

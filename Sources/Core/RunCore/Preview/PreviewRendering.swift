@@ -9,16 +9,48 @@ import RunVocabulary
 ///
 /// A value that is known only at run time appears as its `${{ expression }}`.
 struct PreviewRendering {
-    let context: RunContext
+    var context: RunContext
     /// The names whose values are the same whatever happens in the run.
     let knownNames: Set<String>
+    let known: KnownValues?
+
+    /// Whether an expression reads only values that are known before its step runs.
+    func isKnown(_ expression: CELExpression, with extra: NamedValues = [:]) -> Bool {
+        expression.referencedPaths.allSatisfy { reference in
+            self.knownNames.contains(reference.root) || extra[reference.root] != nil
+                || self.known?.has(reference.path, in: self.context) == true
+        }
+    }
+
+    /// A renderer for each known iteration of the loops around the step, or else this one.
+    private var iterations: [PreviewRendering] {
+        let all = (self.known?.iterations ?? []).map { variables in
+            var inside = self
+            inside.context.scopes.append(Scope(variables: variables))
+            return inside
+        }
+        return all.isEmpty ? [self] : all
+    }
+
+    /// Returns the targets of a command, if they are known here.
+    private func nodes(of action: PlanAction) -> [NodeName]? {
+        guard self.known != nil, case .run(let run) = action, let nodes = run.targets?.nodes, nodes.reads.isEmpty else {
+            return nil
+        }
+        return self.value(of: nodes.cel, with: [:]).map(NodeValue.names)
+    }
 
     /// The command for each target, if the targets are known.
     func commands(of action: PlanAction, _ targets: PlanPreview.TargetPreview?) -> [PlanPreview.CommandPreview] {
-        switch targets {
-        case .nodes(let nodes): nodes.compactMap { self.command(of: action, on: $0) }
-        case .computed: []
-        case nil: self.command(of: action, on: nil).map { [$0] } ?? []
+        var seen: Set<[PlanPreview.CommandPreview]> = []
+        return self.iterations.flatMap { inside -> [PlanPreview.CommandPreview] in
+            let commands: [PlanPreview.CommandPreview] =
+                switch targets {
+                case .nodes(let nodes): nodes.compactMap { inside.command(of: action, on: $0) }
+                case .computed: []
+                case nil: inside.command(of: action, on: nil).map { [$0] } ?? []
+                }
+            return seen.insert(commands).inserted ? commands : []
         }
     }
 
@@ -29,8 +61,10 @@ struct PreviewRendering {
             return []
         }
         var found: [PlanPreview.PossibleCommand] = []
-        for node in candidates {
-            guard let preview = self.command(of: action, on: node) else {
+        var seen: Set<PlanPreview.CommandPreview> = []
+        let places = self.iterations.flatMap { inside in (inside.nodes(of: action) ?? candidates).map { (inside, $0) } }
+        for (inside, node) in places {
+            guard let preview = inside.command(of: action, on: node), seen.insert(preview).inserted else {
                 continue
             }
             if let index = found.firstIndex(where: { $0.command == preview.command && $0.setting == preview.setting }) {
@@ -118,7 +152,7 @@ struct PreviewRendering {
 
     /// Returns the value if it is the same whatever happens in the run.
     private func value(of expression: CELExpression, with extra: NamedValues) -> CELValue? {
-        guard expression.freeNames.allSatisfy({ self.knownNames.contains($0) || extra[$0] != nil }) else {
+        guard self.isKnown(expression, with: extra) else {
             return nil
         }
         let value = self.context.evaluate(expression, with: extra)
@@ -129,8 +163,7 @@ struct PreviewRendering {
         guard self.context.secret(expression) == nil else {
             return "<secret>"
         }
-        return self.value(of: expression, with: extra)?.text
-            ?? "${{ \(expression.text.split(whereSeparator: \.isWhitespace).joined(separator: " ")) }}"
+        return self.value(of: expression, with: extra)?.text ?? expression.placeholder
     }
 }
 

@@ -177,6 +177,8 @@ struct CallMachine: Hashable, Sendable {
                 }
             } else if !parameter.kind.holdsNodes, context.placeholder(for: value) != nil {
                 continue
+            } else if context.isUndecided(value) {
+                continue
             } else if let why = value.uncertainty {
                 return context.undetermined("the parameter '\(parameter.name)'") + ": \(why)"
             } else if !parameter.kind.admits(value) {

@@ -170,6 +170,9 @@ struct SequenceMachine: Hashable, Sendable {
             self.remember(done, of: planned, as: self.retries?.value.firstKey ?? step.key, in: &context)
             self.retries = nil
             context.note(.left(step.key, done.outcome, reason: done.reason))
+            if context.isDryRun, done.outcome != .cancelled, !self.isCancelling {
+                done = context.followSides(after: done, of: step)
+            }
             if let finish = done.finish {
                 return .finished(finish)
             }

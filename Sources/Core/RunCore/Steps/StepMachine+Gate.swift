@@ -13,7 +13,7 @@ extension StepMachine {
     ) -> StepCompletion? {
         var inputs: [ApprovalInput] = []
         do throws(InputProblem) {
-            for input in action.inputs ?? [] {
+            for input in context.inputs(of: action, self) {
                 inputs.append(try input.resolved(in: context))
             }
         } catch {
@@ -42,13 +42,13 @@ extension StepMachine {
             inputs: inputs,
             touches: touches
         )
-        self.phase = .asking(
-            ApprovalGate(
-                gate: gate,
-                requester: context.binding.requestedBy,
-                requesterMayApprove: context.binding.requesterMayApprove
-            )
+        var open = ApprovalGate(
+            gate: gate,
+            requester: context.binding.requestedBy,
+            requesterMayApprove: context.binding.requesterMayApprove
         )
+        open.scopes = context.scopes
+        self.phase = .asking(open)
         context.ask(for: .openGate(gate))
         return nil
     }

@@ -140,7 +140,7 @@ extension StepMachine {
     // MARK: Starting
 
     mutating func begin(_ action: ForEachAction, _ context: inout RunContext) -> StepCompletion? {
-        guard case .list(let elements) = context.decideList(action.elements) else {
+        guard case .list(let elements) = context.elements(of: action, self) else {
             return StepCompletion(
                 .refused,
                 reason: context.undetermined("the elements\(context.mention(of: action.elements))")
@@ -149,7 +149,7 @@ extension StepMachine {
         let serial: TargetCount?
         do throws(ComputedKeyProblem) {
             // An empty loop is skipped, even if its `serial` is computed from the number of elements.
-            serial = elements.isEmpty ? nil : try action.serial { context.evaluate($0) }
+            serial = elements.isEmpty ? nil : try action.serial { context.decidedValue(of: $0) }
         } catch {
             return StepCompletion(.refused, reason: error.reason)
         }

@@ -10,7 +10,7 @@ extension StepMachine {
     mutating func begin(manualStep action: ApproveAction, _ context: inout RunContext) -> StepCompletion? {
         var inputs: [ApprovalInput] = []
         do throws(InputProblem) {
-            for input in action.inputs ?? [] {
+            for input in context.inputs(of: action, self) {
                 inputs.append(try input.resolved(in: context))
             }
         } catch {

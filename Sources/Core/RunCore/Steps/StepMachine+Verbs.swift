@@ -25,6 +25,9 @@ extension StepMachine {
             else {
                 return StepCompletion(.refused, reason: context.refusal(of: action.probe, on: nodes))
             }
+            if let assumed = context.assumeProbe(order, of: self) {
+                return assumed
+            }
             let request = context.nextRequest()
             self.phase = .probing(request, order)
             context.ask(for: .probe(request, order))
@@ -68,6 +71,9 @@ extension StepMachine {
             else {
                 return StepCompletion(.refused, reason: context.refusal(of: action.probe, on: nodes))
             }
+            if let assumed = context.assumeProbe(order, of: self) {
+                return assumed
+            }
             var watch = WaitMachine(order: order, until: context.now + (self.timeout ?? action.timeout))
             watch.subjects = WaitSubjects(of: action, targets: nodes, context)
             watch.sendProbes(&context)
@@ -88,7 +94,7 @@ extension StepMachine {
             }
             var batch: Batch?
             do throws(ComputedKeyProblem) {
-                batch = action.batch.isComputed ? try action.batch.resolved { context.evaluate($0) } : nil
+                batch = action.batch.isComputed ? try action.batch.resolved { context.decidedValue(of: $0) } : nil
             } catch {
                 return StepCompletion(.refused, reason: error.reason)
             }

@@ -84,6 +84,7 @@ struct StepMachine: Hashable, Sendable {
             return nil
         }
         context.recordEntry(of: self)
+        context.enterSide(self)
         guard let guardExpression = self.planned.state.when else {
             return self.prepare(&context)
         }
@@ -289,6 +290,8 @@ struct StepMachine: Hashable, Sendable {
         case .fails:
             let reason = context.values(of: guardExpression) ?? context.explanation(ofFalse: guardExpression)
             return StepCompletion(.skipped, reason: reason)
+        case .unknown(let reason) where context.assumeGuard(guardExpression, of: self, unknown: reason):
+            return self.prepare(&context)
         case .unknown(let reason):
             return StepCompletion(.refused, reason: context.explanation(ofUnknown: guardExpression, because: reason))
         }
@@ -309,7 +312,7 @@ struct StepMachine: Hashable, Sendable {
     }
 
     private mutating func work(_ context: inout RunContext) -> StepCompletion? {
-        if let expression = self.planned.state.timeout {
+        if let expression = self.planned.state.timeout, context.decidedValue(of: expression) != nil {
             guard let length = self.length(expression, context) else {
                 return StepCompletion(
                     .refused,
@@ -321,7 +324,7 @@ struct StepMachine: Hashable, Sendable {
             }
             self.timeout = length
         }
-        if let expression = self.planned.state.pause {
+        if let expression = self.planned.state.pause, context.decidedValue(of: expression) != nil {
             guard let length = self.length(expression, context) else {
                 return StepCompletion(
                     .refused,
@@ -342,12 +345,13 @@ struct StepMachine: Hashable, Sendable {
         case .confirm(let action): return self.begin(manualStep: action, &context)
         case .notify(let action): return self.begin(action, &context)
         case .choose(let action):
-            return action.form == nil ? self.choose(action, &context) : self.check(action, &context)
+            return context.assumeChoice(action, of: self)
+                ?? (action.form == nil ? self.choose(action, &context) : self.check(action, &context))
         case .forEach(let action): return self.begin(action, &context)
         case .parallel(let action): return self.begin(action, &context)
         case .call(let action): return self.begin(action, &context)
         case .set(let values): return self.set(values, context)
-        case .pause(let length): return self.begin(pause: length, context)
+        case .pause(let length): return context.assumePause(length, of: self) ?? self.begin(pause: length, context)
         case .finish(let outcome, let message):
             var completion = StepCompletion(.succeeded, reason: message.map { context.text(of: $0) })
             completion.finish = Finish(

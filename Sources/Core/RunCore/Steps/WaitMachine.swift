@@ -119,6 +119,9 @@ struct WaitMachine: Hashable, Sendable {
         let results = step.planned.addingOutputs(
             to: action.probe.results(from: self.reports, for: self.order.targets, context)
         )
+        if let assumed = context.assumeWait(self.order, of: step, results: results) {
+            return assumed
+        }
         let verdict = action.verdict(on: results, context)
         switch verdict {
         case .holds: self.streak += 1

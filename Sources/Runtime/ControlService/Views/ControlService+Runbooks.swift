@@ -49,7 +49,7 @@ extension ControlService {
         as principal: Principal
     ) async throws(ControlFailure) -> PlanOutline {
         let binding = try self.binding(toRead: runbook, options, as: principal)
-        let preview = PlanPreview(of: binding)
+        let preview = PlanPreview(showing: binding)
         var outline = PlanOutline(
             runbook: runbook,
             digest: binding.plan.digest,

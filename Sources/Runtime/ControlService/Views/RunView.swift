@@ -201,7 +201,7 @@ struct RunView: Sendable {
             var open = open
             open.void(configuration.ineligibleApprovers(of: open, in: self.machine.binding, withdrawn: withdrawn))
             let (gate, agreed) = (open.gate, open.agreed.texts)
-            let steps = self.steps(after: gate, in: preview)
+            let steps = self.steps(after: gate, in: self.machine.preview(at: gate))
             var detail = GateDetail(
                 step: gate.step.text,
                 title: gate.title,
@@ -247,7 +247,8 @@ struct RunView: Sendable {
             .map { id in
                 let role = plan[id.region].role
                 return role == .undo || role == .cleanup
-                    ? "the \(role.rawValue) of \(plan[id].step)" : plan[id].title ?? plan[id].step.text
+                    ? "the \(role.rawValue) of \((plan.owner(of: id.region) ?? plan[id]).displayName)"
+                    : plan[id].displayName
             }
             .filter { seen.insert($0).inserted }
     }

@@ -9,7 +9,7 @@ import SelfhealConfiguration
 
 /// Applies the live engine's guard rails to the actions of a dry run.
 struct DryRunGuardRails {
-    enum Verdict {
+    enum Verdict: Equatable {
         case admitted
         /// No rule refuses it now, but the rules that need probes depend on what the earlier commands would have done.
         case undetermined
@@ -26,6 +26,10 @@ struct DryRunGuardRails {
     /// The fixed current time, so that a node that the dry run would have stopped stays unavailable.
     private let now: Instant
     private var hasTakenDown = false
+    private var hasRestarted = false
+    /// Whether a change of a node was not counted against the blast-radius limits.
+    private var hasOmitted = false
+    /// Whether the probes could now show fewer nodes than the real run would find.
     private var hasStarted = false
 
     init(_ binding: RunBinding, _ configuration: SelfhealConfiguration, probes: AdmissionProbes, now: Instant) async {
@@ -48,8 +52,38 @@ struct DryRunGuardRails {
         self.admission.holdRules.refusalToStart(under: self.holds, at: self.now)
     }
 
+    /// Records that the run would have waited or checked, so that the nodes that it restarted may be back.
+    mutating func assumeRecovery() {
+        self.hasStarted = self.hasStarted || self.hasRestarted
+    }
+
+    /// Records a change whose targets are not known, such as a manual step.
+    mutating func assumeUnknownChange() {
+        self.hasStarted = true
+    }
+
     /// Checks an action against the guard rails and, unless it is refused, assumes that it was executed.
-    mutating func judge(_ act: Action) async -> Verdict {
+    ///
+    /// An action that is not certain to run does not count against later ones, which may be on another side of its branch.
+    mutating func judge(_ act: Action, isCertain: Bool) async -> Verdict {
+        guard act.effectClass.isMutating else {
+            return .admitted
+        }
+        let isKnown = act.target?.isPlaceholder != true
+        var rails = self
+        let verdict = isKnown ? await rails.admit(act) : .undetermined
+        if isCertain, isKnown {
+            self = rails
+            return verdict == .admitted && self.hasOmitted && act.target != nil && self.limits.text != nil
+                ? .undetermined : verdict
+        }
+        self.hasOmitted = self.hasOmitted || act.target != nil
+        self.hasTakenDown = self.hasTakenDown || act.effectClass.takesDown
+        self.hasStarted = self.hasStarted || act.effectClass == .starts || act.effectClass == .restarts
+        return verdict
+    }
+
+    private mutating func admit(_ act: Action) async -> Verdict {
         var ticket = self.ledger.announce(act, in: self.admission.inventory, at: self.now)
         let checks = self.admission.checks(for: act)
         // After an assumed start the probes would show too few nodes, and could cause a refusal that the real run would
@@ -67,6 +101,7 @@ struct DryRunGuardRails {
         let isDetermined = checks.isEmpty || !self.hasTakenDown && !self.hasStarted
         self.hasTakenDown = self.hasTakenDown || act.effectClass.takesDown
         self.hasStarted = self.hasStarted || act.effectClass == .starts
+        self.hasRestarted = self.hasRestarted || act.effectClass == .restarts
         return isDetermined ? .admitted : .undetermined
     }
 }

@@ -1,0 +1,340 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+
+/// Collects what a dry run finds, and formats it as it arrives.
+package struct DryRunReport: Sendable {
+    /// One thing that the run would do, or that the dry run assumes.
+    package struct Entry: Sendable {
+        package enum Kind: String, Sendable {
+            case command = "command"
+            case probe = "probe"
+            case wait = "wait"
+            case pause = "pause"
+            case check = "check"
+            case approval = "approval"
+            case manualStep = "manual_step"
+            case notification = "notification"
+            case note = "note"
+        }
+
+        package let kind: Kind
+        package let step: StepKey?
+        package let text: String
+        /// The undecided conditions on which it depends, outermost first.
+        package let conditions: [String]
+        /// Whether it follows an assumption.
+        package let isAssumed: Bool
+        package var action: Action?
+        package var fate: Fate?
+    }
+
+    /// The treatment of a command.
+    package enum Fate: Hashable, Sendable {
+        /// It was not sent; `isChecked` is false if guard rails that need probes could not judge it.
+        case assumed(isChecked: Bool)
+        /// It only reads, and was sent.
+        case executed
+        case refused(String)
+    }
+
+    package enum Line: Sendable {
+        /// A line about the job, for standard output.
+        case job(String)
+        /// An observation or a decision, for standard error.
+        case progress(String)
+    }
+
+    let binding: RunBinding
+    private let room: Int
+    private let showsExpressions: Bool
+    package private(set) var entries: [Entry] = []
+    private var lines: [Line] = []
+    private var narration = Narration()
+    private var shownConditions: [String] = []
+    /// The steps whose entry replaces the line about their result.
+    private var described: Set<StepKey> = []
+    /// The conditions that were evaluated on known values.
+    private var decided: Set<StepKey> = []
+    private var scripts: Set<String> = []
+    private var seen: [ProbeReport] = []
+    private(set) var hasAssumed = false
+    private(set) var approvals: [String] = []
+    /// The pauses on every path.
+    private(set) var pauses = Milliseconds.zero
+    private(set) var outcome: RunOutcome?
+    /// The outcomes on the sides of undecided branches.
+    private var otherOutcomes: [RunOutcome] = []
+    package private(set) var ending: String?
+    /// Whether `--run-reads` would have sent a further command.
+    package var hasSkippedRead = false
+
+    /// Creates a report whose reasons are shortened for `width` columns.
+    package init(of binding: RunBinding, width: Int, showsExpressions: Bool) {
+        self.binding = binding
+        self.room = max(160, width - 40)
+        self.showsExpressions = showsExpressions
+    }
+
+    /// Returns the lines that were added since the last call.
+    package mutating func takeLines() -> [Line] {
+        defer { self.lines = [] }
+        return self.lines
+    }
+
+    // MARK: Entries
+
+    /// Adds an entry; its text ends with the notes in parentheses, and the details follow on their own lines.
+    private mutating func add(
+        _ kind: Entry.Kind,
+        at step: StepKey?,
+        under conditions: [String],
+        _ text: String,
+        notes: [String] = [],
+        details: [String] = []
+    ) {
+        let notes = notes + (self.hasAssumed ? ["assumed"] : [])
+        let head = text + (notes.isEmpty ? "" : "  (\(notes.joined(separator: ", ")))")
+        let whole = self.withoutRunID(([head] + details).joined(separator: "\n").printableLines)
+        self.entries.append(
+            Entry(kind: kind, step: step, text: whole, conditions: conditions, isAssumed: self.hasAssumed)
+        )
+        let shared = zip(conditions, self.shownConditions).prefix { $0 == $1 }.count
+        for depth in shared..<conditions.count {
+            self.lines.append(.job(Self.indented("\(conditions[depth].printable):", by: depth)))
+        }
+        self.shownConditions = conditions
+        self.lines.append(.job(Self.indented(whole, by: conditions.count)))
+    }
+
+    /// The real run will have another id.
+    func withoutRunID(_ text: String) -> String {
+        text.replacing(self.binding.run.text, with: "${{ run.id }}")
+    }
+
+    private static func indented(_ text: String, by depth: Int) -> String {
+        let indent = String(repeating: "  ", count: depth)
+        return indent + text.replacing("\n", with: "\n" + indent)
+    }
+
+    /// Names a step with the calls around it, and without generated keys.
+    func name(of key: StepKey) -> String {
+        guard let label = self.narration.label(of: key) else {
+            return key.text
+        }
+        if let owner = label.owner {
+            return label.state.title ?? "\(label.role.rawValue) of \(owner.displayName)"
+        }
+        let parts = key.text.split(separator: "/")
+        let outer = parts.indices.dropLast().compactMap { end -> String? in
+            let call = self.narration.label(of: StepKey(parts[...end].joined(separator: "/")))?.state
+            let isEnding = call == nil && (parts[end] == "finally" || parts[end] == "on_failure")
+            return isEnding ? String(parts[end]) : call?.displayName
+        }
+        return (outer + [label.state.displayName]).joined(separator: " › ")
+    }
+
+    private func note(naming key: StepKey) -> String {
+        let (name, state) = (self.name(of: key), self.narration.label(of: key)?.state)
+        return state.flatMap {
+            name == $0.displayName && name != $0.shownTitle && $0.origin != nil ? "line \($0.place.line)" : nil
+        }
+            ?? "step \(name)"
+    }
+
+    /// Replaces each script of several lines that has been shown before.
+    private mutating func withoutRepeatedScripts(_ command: Action.Command) -> Action.Command {
+        func shown(_ text: String) -> String {
+            guard let summary = text.scriptSummary, !self.scripts.insert(text).inserted else {
+                return text
+            }
+            return "<\(summary), as above>"
+        }
+        switch command {
+        case .arguments(let words): return .arguments(words.map(shown))
+        case .script(let text, let environment): return .script(text: shown(text), environment: environment)
+        case .request: return command
+        }
+    }
+
+    /// Adds a command or a request, with further lines such as the diff of a file.
+    package mutating func add(_ act: Action, _ fate: Fate, under conditions: [String], details: [String] = []) {
+        let parts =
+            act.setting.file.map { [$0.line(with: act.setting)] }
+            ?? [self.withoutRepeatedScripts(act.command).text] + act.setting.details
+        let command = "on \(act.target?.text ?? "this machine"): \(parts.joined(separator: ", "))"
+        var notes = [act.effectClass.rawValue, self.note(naming: act.step)]
+        var (verb, details) = ("would run", details)
+        switch fate {
+        case .assumed(let isChecked): notes += isChecked ? [] : ["guard rails not checked"]
+        case .executed: verb = "ran"
+        case .refused(let reason): (verb, details) = ("would refuse", ["  because \(reason)"])
+        }
+        self.add(.command, at: act.step, under: conditions, "\(verb) \(command)", notes: notes, details: details)
+        self.entries[self.entries.count - 1].action = act
+        self.entries[self.entries.count - 1].fate = fate
+        if case .assumed = fate {
+            self.hasAssumed = true
+            self.described.insert(act.step)
+        }
+    }
+
+    package mutating func add(_ notice: Notice, under conditions: [String]) {
+        let text = "would notify \(notice.channels.joined(separator: ", ")): \(notice.message)"
+        self.add(.notification, at: notice.step, under: conditions, text)
+        self.described.formUnion(notice.step.map { [$0] } ?? [])
+    }
+
+    /// Adds a question for people, which is assumed to be agreed to unless it follows a failure.
+    package mutating func add(_ gate: Gate, under conditions: [String]) {
+        let inputs = gate.inputs.isEmpty ? "" : " with the default inputs"
+        let text =
+            switch gate.kind {
+            case .approval: "would request \(gate.awaited), assuming that it is approved\(inputs)"
+            case .manualStep: "would wait for \(gate.awaited), assuming that it is done\(inputs)"
+            case .failure: "would wait for \(gate.awaited)"
+            }
+        self.add(
+            gate.kind == .approval ? .approval : .manualStep,
+            at: gate.step,
+            under: conditions,
+            text,
+            notes: [self.note(naming: gate.step)],
+            details: gate.message.split(separator: "\n").map { "  | \($0)" }
+        )
+        if gate.kind == .approval {
+            let need = "\(gate.needed) from \(gate.from.text)\(conditions.isEmpty ? "" : ", conditional")"
+            self.approvals.append("\(self.name(of: gate.step)) (\(need))")
+        }
+        self.hasAssumed = self.hasAssumed || gate.kind != .failure
+        self.described.insert(gate.step)
+    }
+
+    package mutating func add(_ assumption: Assumption, under conditions: [String]) {
+        let step = assumption.step
+        let notes = [self.note(naming: step)]
+        self.hasAssumed = true
+        func add(_ kind: Entry.Kind, _ text: String, details: [String] = []) {
+            self.add(kind, at: step, under: conditions, text, notes: notes, details: details)
+        }
+        switch assumption.kind {
+        case .ending(.succeeded, _) where self.isInCall(step): break
+        case .probe(let order): add(.probe, "would probe \(order.text)")
+        case .wait(let order, let until, let present):
+            let details = present.map { ["  not true now: \($0.shortened(to: self.room))"] }
+            add(.wait, "would wait \(order.text), until \(until)", details: details ?? [])
+        case .verification(let order): add(.probe, "would verify \(order.text)")
+        case .check(let condition):
+            // A `require` is checked for each target.
+            if !self.described.contains(step) {
+                add(.check, "would check: \(condition)")
+            }
+        case .pause(let length):
+            add(.pause, "would pause for \(length?.description ?? "a time that is not known yet")")
+            self.pauses = self.pauses + (conditions.isEmpty ? length ?? .zero : .zero)
+        case .inputs(let names): add(.note, "would ask for the inputs \(names.joined(separator: ", "))")
+        case .ending(let outcome, let reason):
+            self.otherOutcomes += self.isInCall(step) || self.otherOutcomes.contains(outcome) ? [] : [outcome]
+            let why = reason.isEmpty ? "" : ": \(reason.replacing("\n", with: " ").shortened(to: self.room))"
+            add(.note, "\(self.isInCall(step) ? "the call " : "")would end here as \(outcome.rawValue)\(why)")
+        case .repetition(let state): add(.note, "would go back to \(state.mention)")
+        }
+        self.described.insert(step)
+    }
+
+    package mutating func add(remark: String) {
+        self.add(.note, at: nil, under: [], remark)
+    }
+
+    /// Records a probe that was sent; only one that runs a command is part of the job.
+    package mutating func probed(_ order: ProbeRequest, _ reports: [ProbeReport], under conditions: [String]) {
+        self.seen = reports
+        if case .ssh = order.question {
+            self.add(.probe, at: nil, under: conditions, "probed \(order.text)")
+        }
+    }
+
+    // MARK: Progress
+
+    package mutating func add(_ note: RunNote) {
+        switch note {
+        case .entered(_, _, let label?):
+            _ = self.narration.enter(label)
+            if self.showsExpressions, !label.state.expressionLines.isEmpty {
+                let source = label.source.replacing("\n", with: "\n    ")
+                self.lines.append(.progress("▶ \(self.name(of: label.key))\n    \(source)".printableLines))
+            }
+        case .chose(let step, let branch):
+            self.narration.choose(branch, at: step)
+            self.decided.insert(step)
+        case .left(let step, let outcome, let reason): self.leave(step, outcome, reason: reason)
+        case .leftBehind(let leftovers):
+            // The sides of a branch are all shown, but only one of them happens.
+            let isExact = self.entries.allSatisfy { $0.conditions.isEmpty && $0.action?.target?.isPlaceholder != true }
+            for line in isExact ? leftovers.lines : [] {
+                self.add(remark: "would leave behind: \(line)")
+            }
+        default: break
+        }
+    }
+
+    /// Shows what was observed or decided; success that is only assumed is never shown.
+    private mutating func leave(_ step: StepKey, _ outcome: Outcome, reason: String?) {
+        let seen = exchange(&self.seen, with: [])
+        guard let result = self.narration.leave(step, outcome, reason: reason),
+            let state = self.narration.label(of: step)?.state
+        else {
+            return
+        }
+        let isOwn = self.showsExpressions || !self.isInCall(step)
+        var findings: [String] = []
+        let symbol: String
+        switch (result.kind, state.action) {
+        case (.failed, _): symbol = "✗"
+        case (.skipped, _) where isOwn && self.binding.plan.holds(in: state) { $0.action.acting != nil }: symbol = "–"
+        case (.decided, _) where isOwn && self.decided.contains(step): symbol = "◆"
+        case (.succeeded, .choose) where isOwn && self.decided.contains(step): symbol = "✓"
+        case (.succeeded, .probe) where isOwn && !self.described.contains(step),
+            (.succeeded, .wait) where isOwn && !self.described.contains(step):
+            (symbol, findings) = ("✓", ProbeFindings(seen).lines)
+        case (.succeeded, .call) where isOwn && !self.described.contains { $0.text.hasPrefix("\(step)/") }: symbol = "✓"
+        default: return
+        }
+        let why = result.reason.map { " – \($0.replacing("\n", with: " ").shortened(to: self.room))" } ?? ""
+        let head =
+            "\(symbol) \(self.name(of: step).beforeClause) \(result.word)\(why)\(self.hasAssumed ? "  (assumed)" : "")"
+        self.lines.append(.progress(([head] + findings).joined(separator: "\n    ").printableLines))
+    }
+
+    private func isInCall(_ key: StepKey) -> Bool {
+        let parts = key.text.split(separator: "/")
+        return parts.indices.dropLast().contains {
+            self.narration.label(of: StepKey(parts[...$0].joined(separator: "/")))?.state.action.verb == "call"
+        }
+    }
+
+    func role(of key: StepKey) -> RegionRole? {
+        self.narration.label(of: key)?.role
+    }
+
+    // MARK: Ending
+
+    package mutating func finish(as outcome: RunOutcome, reason: String) {
+        let notice = self.entries.last { $0.kind == .notification }?.text ?? ""
+        let why = self.withoutRunID(reason.printableLines)
+        let isShown = why.isEmpty || notice.firstRange(of: why) != nil
+        let others = self.otherOutcomes.filter { $0 != outcome }.map(\.rawValue).joined(separator: " or ")
+        self.outcome = outcome
+        self.ending =
+            "\(self.hasAssumed ? "if the assumptions hold, " : "")the run would end as \(outcome.rawValue)"
+            + (others.isEmpty ? "" : " (or, as shown above, as \(others))") + (isShown ? "" : ": \(why)")
+    }
+
+    /// Ends a dry run that cannot continue.
+    package mutating func stop(at step: StepKey?, because reason: String) {
+        self.ending = "stopped\(step.map { " at '\(self.name(of: $0))'" } ?? ""): \(reason)".printableLines
+    }
+}

@@ -1,0 +1,150 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// Something that a dry run takes for granted in order to continue.
+package struct Assumption: Hashable, Sendable {
+    package indirect enum Kind: Hashable, Sendable {
+        /// A probe is not sent, because it would not show the effect of the earlier commands.
+        case probe(ProbeRequest)
+        /// A wait succeeds; `present` says why its condition does not hold now, if that is known.
+        case wait(ProbeRequest, until: String, present: String?)
+        /// The `verify` of a command passes.
+        case verification(ProbeRequest)
+        /// An `ensure` or a `require` holds.
+        case check(String)
+        /// A pause is skipped; `nil` if its length is not known.
+        case pause(Milliseconds?)
+        /// People enter values that have no default.
+        case inputs([String])
+        /// One side of an undecided branch ends its runbook, and the dry run follows another.
+        case ending(RunOutcome, reason: String)
+        /// One side of an undecided branch returns to an earlier step, which is not shown again.
+        case repetition(of: PlanState)
+    }
+
+    package let step: StepKey
+    package let kind: Kind
+    /// The conditions of this side, if they are not those of the step.
+    package var conditions: [String]?
+}
+
+/// The state that only a dry run has.
+///
+/// A dry run drives the same machines as a real run. Where a real run would refuse an unknown value, they continue if
+/// the value is *undecided*: unknown only because the dry run has not executed something.
+struct DryRunState: Hashable, Sendable {
+    struct Placed: Hashable, Sendable {
+        /// The number of effects that precede it.
+        let position: Int
+        let assumption: Assumption
+    }
+
+    /// Whether probes would miss a change that the real run would have made or waited for.
+    var hasChanged = false
+    /// The assumptions of the current event.
+    var assumptions: [Placed] = []
+    /// The steps whose success is assumed.
+    var assumed: Set<StepKey> = []
+    /// The undecided conditions of each step in its own list, outermost first.
+    var conditions: [StepKey: [String]] = [:]
+    /// The fields of a step's record that are undecided.
+    var hidden: [StepKey: [String]] = [:]
+    /// The sides that a step opens besides its own result.
+    var otherSides: [StepKey: [Side]] = [:]
+    /// The condition under which a step with other sides has its own result.
+    var ownCondition: [StepKey: String] = [:]
+    var lists: [OpenSides.ID: OpenSides] = [:]
+    /// The key prefixes of the lists that can end in several good ways.
+    var openEndings: Set<String> = []
+}
+
+/// An effect of a dry run's machine, or an assumption that it has made.
+package enum DryRunEffect: Sendable {
+    case effect(RunEffect)
+    case assumption(Assumption)
+}
+
+extension RunContext {
+    var isDryRun: Bool {
+        self.dryRun != nil
+    }
+
+    mutating func assume(_ kind: Assumption.Kind, at step: StepKey, under conditions: [String]? = nil) {
+        let assumption = Assumption(step: step, kind: kind, conditions: conditions)
+        let placed = DryRunState.Placed(position: self.effectCount, assumption: assumption)
+        self.dryRun?.value.assumptions.append(placed)
+    }
+}
+
+extension RunMachine {
+    /// Handles an event of a dry run, and returns its effects and assumptions in order.
+    package mutating func rehearse(_ event: RunEvent) throws(ReplayError) -> [DryRunEffect] {
+        var effects = try self.handle(event).map(DryRunEffect.effect)
+        for placed in (self.dryRun?.assumptions ?? []).reversed() {
+            effects.insert(.assumption(placed.assumption), at: min(placed.position, effects.count))
+        }
+        self.updateDryRun { $0.dryRun?.value.assumptions = [] }
+        return effects
+    }
+
+    private var dryRun: DryRunState? {
+        self.knowledge.dryRun?.value
+    }
+
+    /// Whether the dry run has passed a change, so that probes and queries would mislead.
+    package var hasAssumedChange: Bool {
+        self.dryRun?.hasChanged ?? false
+    }
+
+    /// Records a change that the real run would have made, or that a person would have made for it.
+    package mutating func assumeChange() {
+        self.updateDryRun { $0.assumeChange() }
+    }
+
+    /// Returns a successful report whose output and status are undecided, unless the output is given.
+    package mutating func assumeSuccess(of act: Action, printing output: String? = nil) -> CommandReport {
+        var report = CommandReport(.exited(status: act.successStatus), standardOutput: output ?? "")
+        report.isAssumed = output == nil
+        self.updateDryRun { _ = $0.dryRun?.value.assumed.insert(act.step) }
+        return report
+    }
+
+    /// Returns the undecided conditions on which it depends whether a step runs, outermost first.
+    package func conditions(of key: StepKey, replacingOwn own: [String]? = nil) -> [String] {
+        guard let known = self.dryRun?.conditions else {
+            return []
+        }
+        var found: [String] = []
+        var parts = key.text.split(separator: "/")
+        if key.isCleanup(inPlanWithCleanup: self.binding.plan.hasCleanup) {
+            parts.removeFirst()
+        }
+        for end in parts.indices {
+            let outer = StepKey((parts[..<end] + [parts[end].prefix { $0 != "[" }]).joined(separator: "/"))
+            found += outer == key ? [] : known[outer] ?? []
+        }
+        return found + (own ?? known[key] ?? [])
+    }
+}
+
+extension RunContext {
+    mutating func assumeChange() {
+        self.dryRun?.value.hasChanged = true
+        self.invalidateFacts()
+    }
+}
+
+extension ProbeReport {
+    /// The facts of a node that a dry run cannot observe.
+    package static func undecided(of node: NodeName) -> ProbeReport {
+        ProbeReport(undecided: NodeSnapshot.names, of: node)
+    }
+
+    init(undecided fields: [String], of node: NodeName?) {
+        let facts = fields.map { ($0, Fact.unknown(CommandReport.assumedReason)) }
+        self.init(target: node, facts: Dictionary(facts) { first, _ in first })
+    }
+}

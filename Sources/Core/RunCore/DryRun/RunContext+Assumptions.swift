@@ -1,0 +1,199 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// The decisions with which a dry run continues where a real run would wait or refuse.
+///
+/// In a real run, each method returns `nil` or `false` and changes nothing.
+extension RunContext {
+    /// A path into JSON or into outputs reads better as it is written.
+    private static func words(of condition: Expression) -> String {
+        let hasPath = [".json", ".outputs", ".inputs"].contains { condition.text.contains($0) }
+        return (hasPath ? nil : condition.paraphrase) ?? condition.cel.oneLine
+    }
+
+    // MARK: Conditions
+
+    /// Lets a step with an undecided `when` run, and opens the side on which it is skipped.
+    mutating func assumeGuard(_ condition: Expression, of step: StepMachine, unknown reason: String) -> Bool {
+        guard self.isUndecided(because: reason) else {
+            return false
+        }
+        let words = Self.words(of: condition)
+        self.mayBeSkipped(step, runs: "if \(words)", skipped: "unless \(words)")
+        return true
+    }
+
+    private mutating func mayBeSkipped(_ step: StepMachine, runs: String, skipped: String) {
+        var side = self.side(to: .at(step.planned.state.routes.succeeded), under: [skipped])
+        side.scope.keep(self.record(of: step, StepCompletion(.skipped)), isFirst: false)
+        self.dryRun?.value.otherSides[step.key, default: []].append(side)
+        self.dryRun?.value.ownCondition[step.key] = runs
+        self.dryRun?.value.conditions[step.key, default: []].append(runs)
+    }
+
+    /// Whether an undecided `require` is assumed to hold.
+    mutating func assumeRequirement(_ condition: Expression, of step: StepMachine, unknown reason: String) -> Bool {
+        guard self.isUndecided(because: reason) else {
+            return false
+        }
+        self.assume(.check(Self.words(of: condition)), at: step.key)
+        return true
+    }
+
+    /// Opens every side that a `choose` or an `if` may take, and assumes that an `ensure` holds.
+    mutating func assumeChoice(_ action: ChooseAction, of step: StepMachine) -> StepCompletion? {
+        guard self.isDryRun else {
+            return nil
+        }
+        var open: [ChooseAction.Branch] = []
+        var last = action.otherwise
+        search: for branch in action.branches {
+            switch self.verdict(on: branch.when) {
+            case .fails: continue
+            case .unknown(let reason) where self.isUndecided(because: reason): open.append(branch)
+            case .unknown:
+                last = action.ifUnknown ?? action.otherwise
+                break search
+            case .holds:
+                last = branch.next
+                break search
+            }
+        }
+        guard let first = open.first else {
+            return nil
+        }
+        var completion = StepCompletion(.succeeded)
+        completion.next = first.next
+        self.dryRun?.value.assumed.insert(step.key)
+        let words = open.map { Self.words(of: $0.when) }
+        guard action.form != .ensure || self.continues(at: last, after: step) else {
+            self.assume(.check(words[0]), at: step.key)
+            return completion
+        }
+        let others =
+            zip(open, words).dropFirst().map { ($0.next, "otherwise, if \($1)") }
+            + [(last, words.count == 1 ? "unless \(words[0])" : "otherwise")]
+        let sides = others.map { destination, condition in
+            var side = self.side(to: .at(destination), under: [condition])
+            let outcome: Outcome = action.form == .ensure ? .failed : .succeeded
+            side.scope.keep(self.record(of: step, StepCompletion(outcome)), isFirst: false)
+            return side.withUndecidedReason(at: step.key)
+        }
+        self.dryRun?.value.otherSides[step.key, default: []] += sides
+        self.dryRun?.value.ownCondition[step.key] = "if \(words[0])"
+        return completion
+    }
+
+    // MARK: Probes and waits
+
+    /// Completes a `probe` or a `wait` with undecided results, if its probe cannot be sent or would mislead.
+    mutating func assumeProbe(_ order: ProbeRequest, of step: StepMachine) -> StepCompletion? {
+        guard let state = self.dryRun?.value, let probe = step.planned.state.action.probe else {
+            return nil
+        }
+        let names: NamedValues = order.targets.first.map { ["target": NodeValue.value(of: $0, in: self)] } ?? [:]
+        guard
+            state.hasChanged || order.targets.contains(where: \.isPlaceholder)
+                || probe.templates.contains(where: { self.isUndecided($0, with: names) })
+        else {
+            return nil
+        }
+        if case .wait(let action) = step.planned.state.action {
+            self.assume(.wait(order, until: Self.words(of: action.until), present: nil), at: step.key)
+        } else {
+            self.assume(.probe(order), at: step.key)
+        }
+        return self.undecidedResults(of: probe, order, step)
+    }
+
+    /// Completes a wait after its first probe, unless that has already satisfied it.
+    mutating func assumeWait(_ order: ProbeRequest, of step: StepMachine, results: [CELValue]) -> StepCompletion? {
+        guard self.isDryRun, case .wait(let action) = step.planned.state.action else {
+            return nil
+        }
+        let present: String?
+        switch action.verdict(on: results, self) {
+        case .holds:
+            if action.consecutive > 1 {
+                self.assume(.pause(action.every * (action.consecutive - 1)), at: step.key)
+            }
+            var completion = StepCompletion(.succeeded)
+            completion.results = results
+            return completion
+        case .fails: present = self.explanation(ofFalse: action.until, on: results)
+        case .unknown(let reason): present = self.isUndecided(because: reason) ? nil : reason
+        }
+        self.assume(.wait(order, until: Self.words(of: action.until), present: present), at: step.key)
+        // If the runbook expects a timeout, the cluster may well stay as it is.
+        if present != nil, !self.continues(at: step.planned.state.routes.timedOut, after: step) {
+            self.assumeChange()
+        }
+        return self.undecidedResults(of: action.probe, order, step)
+    }
+
+    private mutating func undecidedResults(
+        of probe: ProbeSpecification,
+        _ order: ProbeRequest,
+        _ step: StepMachine
+    ) -> StepCompletion {
+        let fields = probe.descriptor.resultType.fields.map(\.name)
+        let targets: [NodeName?] = order.targets.isEmpty ? [nil] : order.targets
+        let reports = targets.map { ProbeReport(undecided: fields, of: $0) }
+        var completion = StepCompletion(.succeeded)
+        completion.results = step.planned.addingOutputs(to: probe.results(from: reports, for: order.targets, self))
+        self.dryRun?.value.assumed.insert(step.key)
+        return completion
+    }
+
+    // MARK: Other verbs
+
+    /// Skips a pause of undecided length; the driver skips the others, by advancing its clock.
+    mutating func assumePause(_ length: Expression, of step: StepMachine) -> StepCompletion? {
+        guard self.isDryRun else {
+            return nil
+        }
+        let value = self.evaluate(length)
+        if case .duration(let duration) = value, duration.nanoseconds > 0 {
+            self.assume(.pause(Milliseconds(nanoseconds: duration.nanoseconds)), at: step.key)
+        }
+        guard self.isUndecided(value) else {
+            return nil
+        }
+        self.assume(.pause(nil), at: step.key)
+        return StepCompletion(.succeeded)
+    }
+
+    /// Evaluates the list of a loop; if that is undecided, the body runs once, for an undecided element.
+    mutating func elements(of loop: ForEachAction, _ step: StepMachine) -> CELValue {
+        let value = self.decideList(loop.elements)
+        guard value.uncertainty != nil, self.isUndecided(value) else {
+            return value
+        }
+        let list = loop.elements.cel.oneLine
+        self.mayBeSkipped(step, runs: "for each \(loop.name) in \(list)", skipped: "if \(list) is empty")
+        return .list([.undecided])
+    }
+
+    /// Returns the inputs that a gate asks for; a dry run leaves them undecided unless all have a default.
+    mutating func inputs(of action: ApproveAction, _ step: StepMachine) -> [ApprovalInput] {
+        let inputs = action.inputs ?? []
+        guard self.isDryRun else {
+            return inputs
+        }
+        self.dryRun?.value.hidden[step.key] = [DeclaredFields.approvedBy]
+        let open = inputs.filter { input in
+            input.valuesFrom.map { self.decidedValue(of: $0) == nil } == true
+                || (try? input.resolved(in: self)).map { $0.defaultText == nil } == true
+        }
+        guard !open.isEmpty else {
+            return inputs
+        }
+        self.dryRun?.value.hidden[step.key]?.append(DeclaredFields.inputs)
+        self.assume(.inputs(open.map(\.name)), at: step.key)
+        return []
+    }
+}

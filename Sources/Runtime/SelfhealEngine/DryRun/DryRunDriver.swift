@@ -1,0 +1,181 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunExecutor
+import RunPlan
+import RunPorts
+import RunReports
+import RunVocabulary
+
+/// Drives a run's machine without a journal: it sends probes until the first change, and assumes that the rest succeeds.
+struct DryRunDriver {
+    /// Far more than a run on a thousand nodes needs.
+    private static let eventLimit = 200_000
+
+    private var machine: RunMachine
+    private var report: DryRunReport
+    private let probes: any ProbeRunner
+    private let clock: any WallClock
+    private let show: (DryRunReport.Line) -> Void
+    /// The pauses and other delays that were not waited for.
+    private var skipped = Milliseconds.zero
+    /// The targets of the changes that were not sent.
+    private var changed: Set<NodeName?> = []
+    private var lastEntered: StepKey?
+
+    var secrets = RunSecrets()
+    var guardRails: DryRunGuardRails?
+    var files: FilePreview?
+    var reader: DryRunReader?
+
+    init(
+        _ binding: RunBinding,
+        report: DryRunReport,
+        probes: any ProbeRunner,
+        clock: any WallClock,
+        show: @escaping (DryRunReport.Line) -> Void
+    ) {
+        self.machine = RunMachine(dryRunOf: binding)
+        self.report = report
+        self.probes = probes
+        self.clock = clock
+        self.show = show
+    }
+
+    private var now: Instant {
+        self.clock.now + self.skipped
+    }
+
+    mutating func run() async -> DryRunReport {
+        if let refusal = self.guardRails?.refusalToStart {
+            self.report.add(remark: "without --force, the run would be refused: \(refusal)")
+        }
+        var inbox: ArraySlice<RunEvent> = [.started(at: self.now)]
+        for _ in 0..<Self.eventLimit {
+            guard self.report.ending == nil, let event = inbox.popFirst() ?? self.skipToNextTimer() else {
+                return self.report
+            }
+            do {
+                for effect in try self.machine.rehearse(event) where self.report.ending == nil {
+                    inbox += await self.follow(effect)
+                    self.report.takeLines().forEach(self.show)
+                }
+            } catch {
+                self.report.stop(at: nil, because: error.message)
+            }
+        }
+        self.report.stop(at: nil, because: "a dry run handles at most \(Self.eventLimit) events")
+        return self.report
+    }
+
+    private mutating func skipToNextTimer() -> RunEvent? {
+        guard let moment = self.machine.wakeAt else {
+            return nil
+        }
+        self.skipped = self.skipped + max(moment.elapsed(since: self.now), .zero)
+        self.guardRails?.assumeRecovery()
+        return .clockReached(at: max(moment, self.now))
+    }
+
+    /// Returns the events that answer an effect.
+    private mutating func follow(_ effect: DryRunEffect) async -> [RunEvent] {
+        let inventory = self.machine.binding.inventory
+        switch effect {
+        case .assumption(let assumption):
+            let conditions = self.machine.conditions(of: assumption.step, replacingOwn: assumption.conditions)
+            self.report.add(assumption, under: conditions)
+            self.guardRails?.assumeRecovery()
+        case .effect(.probe(let request, let order)):
+            let reports = self.secrets.mask(await self.probes.probe(order, in: inventory))
+            self.report.probed(order, reports, under: self.conditions(of: self.lastEntered))
+            return [.probed(request, reports: reports, at: self.now)]
+        case .effect(.observe(let request, let nodes)) where self.machine.hasAssumedChange:
+            return [.observed(request, reports: nodes.map(ProbeReport.undecided), at: self.now)]
+        case .effect(.observe(let request, let nodes)):
+            let reports = self.secrets.mask(await self.probes.observe(nodes, in: inventory))
+            return [.observed(request, reports: reports, at: self.now)]
+        case .effect(.act(let act)):
+            let began = RunEvent.began(act.effect, at: self.now)
+            return await self.result(of: act).map { [began, .ended(act.effect, $0, at: self.now)] } ?? []
+        case .effect(.notify(let notice)):
+            self.report.add(notice, under: self.conditions(of: notice.step))
+            let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
+            return [.notified(notice.id, deliveries: deliveries, at: self.now)]
+        case .effect(.openGate(let gate)): return self.answers(to: gate)
+        case .effect(.finish(let outcome, let reason)): self.report.finish(as: outcome, reason: reason)
+        case .effect(.note(.inDoubt(let step, _, let reason))):
+            self.report.stop(at: step, because: "its result is not known: \(reason)")
+        case .effect(.note(let note)):
+            if case .entered(let step, _, _) = note {
+                self.lastEntered = step
+            }
+            self.report.add(note)
+        case .effect(.inquire), .effect(.stop), .effect(.closeGate): break
+        }
+        return []
+    }
+
+    private func conditions(of step: StepKey?) -> [String] {
+        step.map { self.machine.conditions(of: $0) } ?? []
+    }
+
+    /// Executes, refuses or assumes an action; `nil` if the dry run ends at it.
+    private mutating func result(of act: Action) async -> CommandReport? {
+        let conditions = self.conditions(of: act.step)
+        if !self.machine.hasAssumedChange, let reader = self.reader, reader.canSend(act) {
+            if let result = await reader.send(act) {
+                self.report.add(act, .executed, under: conditions)
+                return result
+            }
+            self.report.hasSkippedRead = true
+        }
+        let verdict = await self.guardRails?.judge(act, isCertain: conditions.isEmpty) ?? .undetermined
+        if case .refused(let reason) = verdict {
+            self.report.add(act, .refused(reason), under: conditions)
+            return CommandReport.refused(because: reason)
+        }
+        let forecast = act.hasPlaceholder ? nil : await self.files?.forecast(for: act)
+        let place = act.target?.text ?? "this machine"
+        let isStale = self.changed.contains { $0 == act.target || $0?.isPlaceholder == true }
+        var details = forecast?.lines ?? []
+        if forecast != nil, isStale {
+            details.append("this describes the file as it is now, without the earlier commands on \(place)")
+        }
+        self.report.add(act, .assumed(isChecked: verdict == .admitted), under: conditions, details: details)
+        var output: String?
+        switch isStale ? nil : forecast?.result {
+        case .writes(let isChanged): output = "changed=\(isChanged)\n"
+        case .fails where conditions.isEmpty:
+            self.report.stop(at: act.step, because: "it would fail on \(place)")
+            return nil
+        case .fails, .unknown, nil: break
+        }
+        if act.effectClass.isMutating {
+            self.machine.assumeChange()
+            self.changed.insert(act.target)
+        }
+        return self.machine.assumeSuccess(of: act, printing: output)
+    }
+
+    /// Returns as many votes as the gate needs, from eligible people.
+    private mutating func answers(to gate: Gate) -> [RunEvent] {
+        self.report.add(gate, under: self.conditions(of: gate.step))
+        guard gate.kind != .failure else {
+            self.report.stop(at: gate.step, because: "an operator would choose \(gate.answerList)")
+            return []
+        }
+        if gate.kind == .manualStep {
+            self.machine.assumeChange()
+            self.guardRails?.assumeUnknownChange()
+        }
+        let roles = gate.from.compactMap { if case .role(let role) = $0 { role } else { nil } }
+        let named = gate.from.compactMap { if case .person(let name) = $0 { name } else { nil } }
+        // The run may turn down the vote of its requester, so every named person votes.
+        let people = roles.isEmpty && !named.isEmpty ? named : (1...gate.needed).map { PersonName("approver-\($0)") }
+        return people.map { person in
+            let vote = Vote(person: person, roles: roles, decision: gate.answers[0], digest: gate.digest, comment: "")
+            return .voted(gate.step, vote, at: self.now)
+        }
+    }
+}

@@ -1,0 +1,49 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Failover
+import RunCore
+import RunExecutor
+import RunPlan
+import RunPorts
+import RunVocabulary
+
+/// Sends the actions that a dry run may execute because they only read.
+struct DryRunReader {
+    let requests: any RequestRunner
+    /// `nil` unless the operator has allowed commands and all reading requests.
+    let commands: (any CommandRunner)?
+    let inventory: Inventory
+    let secrets: RunSecrets
+
+    /// Whether the action only reads, and needs nothing that a dry run lacks: a value, a secret parameter or the engine.
+    func canSend(_ act: Action) -> Bool {
+        guard !act.effectClass.isMutating, !act.hasPlaceholder, (try? self.secrets.reveal(act)) != nil else {
+            return false
+        }
+        if case .arguments(let words) = act.command, act.target == nil {
+            return !words.starts(with: FailoverCommand.prefix)
+        }
+        return act.node(in: self.inventory).map { $0.ssh != nil && $0.pod == nil } ?? true
+    }
+
+    /// Returns the result, or `nil` if the operator has not allowed the action.
+    ///
+    /// A request that declares `effect: reads` is always sent. GET and HEAD have that effect by default, so their
+    /// author has promised nothing.
+    func send(_ act: Action) async -> CommandReport? {
+        guard self.canSend(act), var revealed = try? self.secrets.reveal(act) else {
+            return nil
+        }
+        if case .request(let request) = act.command {
+            guard self.commands != nil || !["GET", "HEAD"].contains(request.method) else {
+                return nil
+            }
+            return self.secrets.mask(response: await self.requests.send(revealed)).bounded(to: act.outputLimit)
+        }
+        // Such a command leaves no receipt on its host.
+        revealed.repeating = .never
+        let report = await self.commands?.run(revealed, on: act.node(in: self.inventory)) { _ in }
+        return report.map { self.secrets.mask($0).bounded(to: act.outputLimit) }
+    }
+}
