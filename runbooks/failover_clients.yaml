@@ -47,6 +47,8 @@ targets:
 
 deadline: 2h
 
+assume: { caller_notifies: true }
+
 steps:
   - id: prepare
     set:

@@ -39,6 +39,8 @@ targets:
 
 deadline: 1h
 
+assume: { caller_notifies: true }
+
 steps:
   - id: prepare
     set:

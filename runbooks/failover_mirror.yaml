@@ -33,6 +33,8 @@ define:
   # MirrorMaker's checkpoint connector has no task while there is no consumer group.
   checkpoints: connectors.filter(c, c.matches('(?i)checkpoint[^/]*$'))
 
+assume: { caller_notifies: true }
+
 steps:
   - title: Is the inventory incomplete?
     if: size(mirrors) == 0 || size(misnamed) > 0

@@ -22,6 +22,8 @@ targets:
 
 deadline: 24h
 
+assume: { caller_notifies: true }
+
 steps:
   - id: prepare
     set:

@@ -82,7 +82,8 @@ struct RecordedInputs {
 
     private mutating func note(_ effect: RunEffect, at moment: Instant, in machine: RunMachine) {
         switch effect {
-        case .observe(let request, _), .probe(let request, _): self.requests[request] = machine.step(awaiting: request)
+        case .observe(let request, _), .probe(let request, _):
+            self.requests[request] = machine.stepName(awaiting: request)
         case .act(let action) where self.actionPositions[action.effect] == nil:
             self.actionPositions[action.effect] = self.actions.count
             self.actions.append((action, nil))

@@ -19,7 +19,7 @@ extension Simulation {
         of check: HealthCheck,
         answering request: RequestID
     ) -> [ProbeReport] {
-        guard self.scenario.assumesSuccess, let key: StepKey = self.machine?.step(awaiting: request),
+        guard self.scenario.assumesSuccess, let key = self.machine?.step(awaiting: request),
             let state = self.machine?.state(ofRunning: key), let probe = state.action.probes.last
         else {
             return reports

@@ -21,7 +21,7 @@ package struct ProbeSite: Hashable, Sendable {
 
 extension RunMachine {
     /// Returns the step to which a pending probe or observation counts.
-    package func step(awaiting request: RequestID) -> StepName? {
+    package func stepName(awaiting request: RequestID) -> StepName? {
         self.state(awaiting: request)?.step ?? self.runningSteps.last?.stepName
     }
 }
@@ -56,7 +56,7 @@ extension Simulation {
 
     /// Returns the step whose `probe_results` apply to a request that has just been made.
     func resultStep(for request: RequestID) -> StepName? {
-        self.scenario.probeResults.isEmpty ? nil : self.machine?.step(awaiting: request)
+        self.scenario.probeResults.isEmpty ? nil : self.machine?.stepName(awaiting: request)
     }
 
     /// Reports the steps of `probe_results` and of people's `at_gates` that the runbook does not have.

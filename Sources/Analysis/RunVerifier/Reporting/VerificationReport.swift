@@ -105,10 +105,13 @@ package struct VerificationReport: Sendable {
         self.excused = exploration.isComplete ? coverage.exempted.map(\.name) : []
         let kafkaProperties = KafkaHarm(verification.binding, verification.rules).properties
         self.items += (Property.builtIn + kafkaProperties).map { property in
-            let verdict =
-                property == .everyStepCanBeReached
-                ? Self.reachability(coverage, vacuity, hasChoices: exemptions.hasChoices)
-                : Self.verdict(property, exploration)
+            let verdict: Verdict =
+                switch property {
+                case .everyStepCanBeReached: Self.reachability(coverage, vacuity, hasChoices: exemptions.hasChoices)
+                case .operatorIsNotified where plan.assumptions?.callerNotifies == true:
+                    .notApplicable(reason: "the runbook declares that its caller notifies")
+                default: Self.verdict(property, exploration)
+                }
             return Item(property: property, text: property.text, verdict: verdict)
         }
         let needed =
@@ -177,7 +180,9 @@ package struct VerificationReport: Sendable {
 
     /// Whether a complete search left a step or a branch unexercised that a verdict needs.
     package var hasUnexercisedParts: Bool {
-        !self.gaps.isEmpty || self.exploration.isComplete && self.items.contains { if case .notChecked = $0.verdict { true } else { false } }
+        !self.gaps.isEmpty
+            || self.exploration.isComplete
+                && self.items.contains { if case .notChecked = $0.verdict { true } else { false } }
     }
 
     package var isProved: Bool {

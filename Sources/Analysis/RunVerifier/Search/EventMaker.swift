@@ -101,7 +101,7 @@ struct EventMaker: Sendable {
         let text = variant / self.oracle.combinations(for: order.question, targets: order.targets.count)
         let hidesText = text == opaque && self.oracle.hasText(order.question)
         let fields = self.oracle.opaqueFields.union(hidesText ? LackedData.outputFields : [])
-        guard !fields.isEmpty, let step: StepKey = runState.machine.step(awaiting: request) else {
+        guard !fields.isEmpty, let step = runState.machine.step(awaiting: request) else {
             return reports
         }
         return reports.map { report in

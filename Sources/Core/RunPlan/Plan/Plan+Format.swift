@@ -15,6 +15,7 @@ extension Plan {
             || self.allSelections.contains { $0.labels != nil } || self.hasComputedLocks
             || self.triggers.contains { $0.computedHoldsFor != nil } || self.assumptions?.summarized != nil
             || self.assumptions?.fullStop != nil || self.assumptions?.leftStopped != nil
+            || self.assumptions?.callerNotifies != nil
             || self.properties.contains(where: \.needsSecondFormat)
     }
 }

@@ -53,6 +53,7 @@ extension KeyTable {
                 .texts,
                 "The selections whose nodes a run may leave stopped, so that 'verify' does not warn."
             ),
+            Key("caller_notifies", .bool, "Whether the runbook is a building block whose caller reports its failures."),
         ]
     )
 

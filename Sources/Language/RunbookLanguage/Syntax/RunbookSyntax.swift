@@ -194,6 +194,7 @@ package struct AssumptionsSyntax: Sendable {
     package var summarized: [Spanned<String>]?
     package var fullStop: [Spanned<String>]?
     package var leftStopped: [Spanned<String>]?
+    package var callerNotifies = false
 }
 
 /// The syntax of one step, in a list in which branches and groups have become jumps.
