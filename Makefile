@@ -143,6 +143,7 @@ bench-prover: packages-test
 		$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product $$product || exit; \
 	done
 	scripts/bench-prover
+	scripts/bench-proofs
 
 campaign: packages-build
 	$(SWIFT) build --configuration release --product DaemonCampaign --static-swift-stdlib --scratch-path .build-release
