@@ -33,7 +33,7 @@ define:
   # MirrorMaker's checkpoint connector has no task while there is no consumer group.
   checkpoints: connectors.filter(c, c.matches('(?i)checkpoint[^/]*$'))
 
-assume: { caller_notifies: true }
+assume: { caller_notifies: true, nodes: { mirrors: 1 }, left_stopped: [mirrors], full_stop: [mirrors] }
 
 steps:
   - title: Is the inventory incomplete?

@@ -18,6 +18,9 @@ parameters:
 targets:
   ensemble: { role: zookeeper }
 
+# If the run ends early, the member's directory may be half moved, so it stays stopped.
+assume: { left_stopped: [ensemble] }
+
 define:
   others: ensemble.filter(n, n.name != parameters.member)
   members: steps.look.results

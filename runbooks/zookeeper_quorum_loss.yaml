@@ -35,6 +35,9 @@ targets:
   ensemble: { role: zookeeper }
   brokers: { role: kafka_broker }
 
+# If the run ends early, the brokers stay stopped, because the ensemble may not have their metadata.
+assume: { left_stopped: [brokers] }
+
 define:
   members: steps.look.results
   # Only voters count, because an observer cannot form a quorum.

@@ -27,7 +27,11 @@ import Testing
         """
     }
 
-    private static func verify(_ steps: [String], head: String = "", nodes: Int = 1) throws -> (VerificationReport, String) {
+    private static func verify(
+        _ steps: [String],
+        head: String = "",
+        nodes: Int = 1
+    ) throws -> (VerificationReport, String) {
         let plan = try Prover.plan(self.runbook(steps, head: head))
         let report = try Prover(nodes: ["db": nodes]).report(on: plan)
         return (report, report.text(of: plan, took: .seconds(1)))
@@ -44,7 +48,9 @@ import Testing
         let (safe, text) = try Self.verify([Self.read, Self.fetch, ask, promote])
         #expect(safe.isProved && safe.warnings.isEmpty && safe.untried.isEmpty, "\(text)")
 
-        let (unsafe, shown) = try Self.verify([Self.read, Self.fetch, ask, "\(Self.promote), when: \"!(\(condition))\""])
+        let (unsafe, shown) = try Self.verify([
+            Self.read, Self.fetch, ask, "\(Self.promote), when: \"!(\(condition))\"",
+        ])
         #expect(unsafe.violated == [Self.approved] || unsafe.warnings.map(\.kind) == [.guess], "\(shown)")
         #expect(unsafe.areTracesReal, "\(shown)")
     }
@@ -67,7 +73,9 @@ import Testing
         let (report, text) = try Self.verify([Self.fetch, choose, Self.ask, Self.promote])
         #expect(report.violated == [Self.approved], "\(text)")
 
-        let (guessed, shown) = try Self.verify([Self.fetch, "\(Self.promote), when: \"\(Self.json).role == 'replica'\""])
+        let (guessed, shown) = try Self.verify([
+            Self.fetch, "\(Self.promote), when: \"\(Self.json).role == 'replica'\"",
+        ])
         #expect(guessed.trace(of: Self.approved)?.guesses == ["steps.get.json.role == 'replica' is true"])
         #expect(!guessed.isProved && shown.contains("rests on a guess"), "\(shown)")
     }
@@ -87,12 +95,16 @@ import Testing
     }
 
     @Test func `a new result of the same step is guessed anew`() throws {
-        let wait = "id: up, wait: { http: { url: 'http://db.example.com/' }, until: result.json.ok, every: 1s }, timeout: 1m"
+        let wait =
+            "id: up, wait: { http: { url: 'http://db.example.com/' }, until: result.json.ok, every: 1s }, timeout: 1m"
         let boot = "id: boot, probe: { targets: db, ssh: { command: [cat, boot_id] } }"
         let reboot =
             "id: reboot, run: { targets: db, command: [reboot], effect: restarts }, verify: { ssh: { command: "
             + "[cat, boot_id] }, expect: 'result.stdout != steps.boot.results[0].stdout' }"
-        let (report, text) = try Self.verify([boot, reboot, wait], head: "properties: [{ possible: { ends: succeeded } }]")
+        let (report, text) = try Self.verify(
+            [boot, reboot, wait],
+            head: "properties: [{ possible: { ends: succeeded } }]"
+        )
         #expect(report.isProved, "\(text)")
     }
 
@@ -113,8 +125,16 @@ import Testing
         ("force: { type: bool, default: false }", "parameters.force", "force=true"),
         ("mode: { type: enum, values: [safe, fast], default: safe }", "parameters.mode == 'fast'", "mode=fast"),
         ("topic: { type: string, default: '' }", "parameters.topic != ''", "topic=example"),
+        (
+            "to: { type: string, default: '' }", "parameters.to.matches('^v[0-9]+([.][0-9]{2})+(-rc|-beta)?$')",
+            "to=v1.11"
+        ),
     ])
-    func `a step that a default rules out is verified with another value`(parameter: String, when: String, value: String)
+    func `a step that a default rules out is verified with another value`(
+        parameter: String,
+        when: String,
+        value: String
+    )
         throws
     {
         let (head, promote) = ("parameters: { \(parameter) }", "\(Self.promote), when: \"\(when)\"")
@@ -124,11 +144,18 @@ import Testing
     }
 
     @Test func `an optional step that 'before' names is a warning, but an optional approval is not`() throws {
-        let head = "parameters: { fast: { type: bool, default: false } }\nproperties: [{ before: { first: %, then: fix } }]"
+        let head =
+            "parameters: { fast: { type: bool, default: false } }\nproperties: [{ before: { first: %, then: fix } }]"
         let fix = "id: fix, run: { targets: db, command: [fix], effect: changes }"
-        let (optional, text) = try Self.verify(["\(Self.read), when: '!parameters.fast'", fix], head: head.replacing("%", with: "read"))
+        let (optional, text) = try Self.verify(
+            ["\(Self.read), when: '!parameters.fast'", fix],
+            head: head.replacing("%", with: "read")
+        )
         #expect(optional.isProved && optional.warnings.map(\.kind) == [.otherValue], "\(text)")
-        let gate = try Self.verify(["\(Self.ask), when: '!parameters.fast'", fix], head: head.replacing("%", with: "ask")).0
+        let gate = try Self.verify(
+            ["\(Self.ask), when: '!parameters.fast'", fix],
+            head: head.replacing("%", with: "ask")
+        ).0
         #expect(gate.violated == ["'ask' before 'fix'"])
     }
 }

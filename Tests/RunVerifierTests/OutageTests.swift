@@ -22,11 +22,12 @@ import Testing
         "[{ for_each: { as: node, in: web\(loop) }, steps: [\(steps.joined(separator: ", "))] }]"
     }
 
-    private static func verify(_ steps: String, head: String = "") throws -> (report: VerificationReport, text: String) {
+    private static func verify(_ steps: String, head: String = "") throws -> (report: VerificationReport, text: String)
+    {
         let plan = try Prover.plan(
             "runbook: sample\ntargets: { web: { role: web } }\nreport_to: [oncall]\n\(head)\nsteps: \(steps)"
         )
-        let report = try Prover(faults: 1, nodes: ["web": 3]).report(on: plan)
+        let report = try Prover(faults: 1, crashes: 1, nodes: ["web": 3]).report(on: plan)
         return (report, report.text(of: plan, took: .seconds(1), fitsScreen: true))
     }
 
@@ -42,6 +43,10 @@ import Testing
         (roll([restart, green("result.json.ok", ", means_up: node")]), []),
         (roll(["{ \(stop) }", upgrade, start, isUp]), [.leftStopped]),
         (roll(["{ \(stop), cleanup: \(start) }", upgrade, start, isUp]), []),
+        (
+            "[{ run: { targets: web, service: web, do: stop }, cleanup: { run: { service: web, do: start } } }, { pause: 1m }]",
+            [.allNodesDown, .nextNodeDown]
+        ),
         ("[{ run: { targets: web, service: web, do: restart, batch: { size: 100% } } }]", [.allNodesDown]),
         (
             "[{ run: { targets: web, service: web, do: restart }, verify: { tcp: { port: main }, expect: result.open } }]",
@@ -50,7 +55,10 @@ import Testing
     ]
 
     @Test(arguments: cases)
-    func `a mistake is a warning, and its absence is none`(steps: String, kinds: [VerificationReport.Warning.Kind]) throws {
+    func `a mistake is a warning, and its absence is none`(
+        steps: String,
+        kinds: [VerificationReport.Warning.Kind]
+    ) throws {
         let (report, text) = try Self.verify(steps)
         #expect(report.isProved && report.warnings.map(\.kind) == kinds, "\(text)")
         #expect(report.warnings.allSatisfy { $0.trace.isFaithful && $0.trace.isConfirmed }, "\(text)")
@@ -61,8 +69,12 @@ import Testing
         let steps = "[{ run: { targets: web, service: web, do: stop } }]"
         let (report, text) = try Self.verify(steps)
         #expect(report.warnings.count == 3 && text.contains("full_stop: [web]") && text.contains("left_stopped: [web]"))
-        #expect(try Self.verify(steps, head: "assume: { full_stop: [web] }").report.warnings.map(\.kind) == [.leftStopped])
-        #expect(try Self.verify(steps, head: "assume: { full_stop: [web], left_stopped: [web] }").report.warnings.isEmpty)
+        #expect(
+            try Self.verify(steps, head: "assume: { full_stop: [web] }").report.warnings.map(\.kind) == [.leftStopped]
+        )
+        #expect(
+            try Self.verify(steps, head: "assume: { full_stop: [web], left_stopped: [web] }").report.warnings.isEmpty
+        )
     }
 
     @Test func `a wait on missing data proves 'at_most' only if it is declared to show the node`() throws {
@@ -71,7 +83,10 @@ import Testing
         let (proved, text) = try Self.verify(Self.roll([Self.restart, declared]), head: head)
         #expect(proved.isProved && proved.warnings.isEmpty && text.contains("✓ the run takes down"), "\(text)")
 
-        let mentioned = try Self.verify(Self.roll([Self.restart, Self.green("node.name in result.json.nodes")]), head: head)
+        let mentioned = try Self.verify(
+            Self.roll([Self.restart, Self.green("node.name in result.json.nodes")]),
+            head: head
+        )
         #expect(mentioned.report.isProved && mentioned.report.warnings.map(\.kind) == [.guess], "\(mentioned.text)")
 
         for steps in [[Self.restart, Self.green()], [declared, Self.restart]] {
@@ -90,7 +105,10 @@ import Testing
             return exploration
         }
         let text = report.text(of: plan, took: .seconds(1))
-        #expect(report.violated.contains(Property.dataLossIsApproved.text) && text.contains("? every path ends: undecided"), "\(text)")
+        #expect(
+            report.violated.contains(Property.dataLossIsApproved.text) && text.contains("? every path ends: undecided"),
+            "\(text)"
+        )
         #expect(text.contains("the search was interrupted"), "\(text)")
     }
 }

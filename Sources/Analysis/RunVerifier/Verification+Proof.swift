@@ -10,7 +10,7 @@ import RunVocabulary
 /// defaults rule out steps. Guesses can lead to paths that no real system takes, so a counterexample with a guess is
 /// then checked against a search without guesses.
 extension Verification {
-    /// The maximum number of other values of parameters and settings that are searched.
+    /// The maximum number of other sets of values that are searched.
     private static let otherValueLimit = 8
 
     /// Verifies the runbook. `explore` runs one search.
@@ -36,39 +36,47 @@ extension Verification {
         return report
     }
 
+    /// Searches with the defaults, and then with each set of other values that opens a part which is still needed.
+    ///
+    /// A set that opens one is varied in a further value, because a step may need several.
     private func reportWithOtherValues(_ explore: (Verification) -> Exploration) -> VerificationReport {
         var exploration = explore(self)
         var report = VerificationReport(self, exploration)
+        guard report.hasUnexercisedParts else {
+            return report
+        }
+        let plan = StepLocations(self.binding.plan).plan
+        let defaults = Exemptions(plan, self).defaults
+        let known = Set(
+            plan.parameters.map { "parameters.\($0.name)" } + plan.allSettings.map { "settings.\($0.setting.name)" }
+        )
+        let wellFormed = OtherValue.wellFormed(for: defaults, in: self.actual)
+        let singles = OtherValue.all(
+            for: defaults.filter { path in !wellFormed.contains { $0.path == path } },
+            in: plan
+        )
+        var queue = ((wellFormed.isEmpty ? [] : [wellFormed]) + singles.map { wellFormed + [$0] })[...]
         var tried: [String] = []
-        while exploration.isComplete, tried.count < Self.otherValueLimit,
-            let (value, other) = self.otherValue(opening: report.ruledOut, besides: tried)
+        while exploration.isComplete, report.hasUnexercisedParts, tried.count < Self.otherValueLimit,
+            let values = queue.popFirst()
         {
-            tried.append(value.text)
-            exploration.merge(explore(other), with: value.text)
+            let needed = report.ruledOut
+            let isFirst = values.count == wellFormed.count
+            let text = values.map(\.text).sorted().joined(separator: ", ")
+            guard isFirst || !needed.isEmpty, !tried.contains(text), let other = self.with(values) else {
+                continue
+            }
+            let parts = StaticPaths(StepLocations(other.binding.plan).plan, other, knowing: known).parts
+            guard isFirst || !parts.isDisjoint(with: needed) else {
+                continue
+            }
+            tried.append(text)
+            queue += isFirst ? [] : singles.map { single in values.filter { $0.path != single.path } + [single] }
+            exploration.merge(explore(other), with: text)
             report = VerificationReport(self, exploration)
         }
         report.otherValues = tried
         return report
-    }
-
-    private func otherValue(
-        opening parts: Set<StaticPaths.Part>,
-        besides tried: [String]
-    ) -> (OtherValue, Verification)? {
-        guard !parts.isEmpty else {
-            return nil
-        }
-        let plan = StepLocations(self.binding.plan).plan
-        for value in OtherValue.all(for: Exemptions(plan, self).defaults, in: plan) where !tried.contains(value.text) {
-            if let other = value.applied(to: self),
-                !Exemptions(StepLocations(other.binding.plan).plan, other).pathsWithDefaults.parts.isDisjoint(
-                    with: parts
-                )
-            {
-                return (value, other)
-            }
-        }
-        return nil
     }
 
     private func assuming(_ change: (inout Assumptions) -> Void) -> Verification {

@@ -11,7 +11,7 @@ struct OtherValue {
     let path: String
     let value: Fact
 
-    private var name: String {
+    var name: String {
         String(self.path.drop { $0 != "." }.dropFirst())
     }
 
@@ -26,11 +26,27 @@ struct OtherValue {
             + plan.allSettings.map { ("settings.\($0.setting.name)", $0.setting.kind) }
         let expressions = plan.states.flatMap { $0.state.conditions + $0.state.lists }.map(\.cel)
         return paths.flatMap { path in
-            let literals = expressions.filter { $0.text.firstRange(of: path) != nil }.flatMap {
-                self.literals(in: $0.root)
+            let literals = expressions.flatMap {
+                self.literals(comparedWith: path, in: $0, at: $0.root)
             }
-            let values = kinds.first { $0.0 == path }.map { self.values(of: $0.1, literals) } ?? []
+            let isRead = expressions.contains { $0.reads(path) }
+            let values = kinds.first { $0.0 == path && isRead }.map { self.values(of: $0.1, literals) } ?? []
             return values.map { OtherValue(path: path, value: $0) }
+        }
+    }
+
+    /// Returns values for the texts whose defaults do not have the form that the runbook demands, such as empty ones.
+    static func wellFormed(for paths: [String], in binding: RunBinding) -> [OtherValue] {
+        let current =
+            binding.parameters.map { ("parameters.\($0.key)", $0.value) }
+            + binding.plan.allSettings.map { ("settings.\($0.setting.name)", $0.setting.value) }
+        return paths.compactMap { path in
+            guard case .string(let text)? = current.first(where: { $0.0 == path })?.1 else {
+                return nil
+            }
+            return binding.plan.wellFormedValue(of: path, insteadOf: text).map {
+                OtherValue(path: path, value: .string($0))
+            }
         }
     }
 
@@ -48,23 +64,38 @@ struct OtherValue {
         }
     }
 
+    private static func literals(
+        comparedWith path: String,
+        in expression: CELExpression,
+        at node: CELNode
+    ) -> [CELValue] {
+        guard case .binary = node.kind, expression.part(node).reads(path) else {
+            return node.children.flatMap { self.literals(comparedWith: path, in: expression, at: $0) }
+        }
+        return self.literals(in: node)
+    }
+
     private static func literals(in node: CELNode) -> [CELValue] {
         if case .literal(let value) = node.kind { [value] } else { node.children.flatMap(self.literals) }
     }
+}
 
-    /// Returns the same verification with this value, or `nil` if the value is refused.
-    func applied(to verification: Verification) -> Verification? {
-        var (plan, parameters) = (verification.actual.plan, verification.actual.parameters)
-        if self.path.hasPrefix("parameters.") {
-            parameters[self.name] = self.value
-        } else if !plan.settle([self.name: self.value.text]).isEmpty {
-            return nil
+extension Verification {
+    /// Returns the same verification with these values, or `nil` if one is refused.
+    func with(_ values: [OtherValue]) -> Verification? {
+        var (plan, parameters) = (self.actual.plan, self.actual.parameters)
+        for value in values {
+            if value.path.hasPrefix("parameters.") {
+                parameters[value.name] = value.value
+            } else if !plan.settle([value.name: value.value.text]).isEmpty {
+                return nil
+            }
         }
         return try? Verification(
             plan,
             parameters: parameters,
-            inventory: verification.actual.inventory,
-            assumptions: verification.assumptions
+            inventory: self.actual.inventory,
+            assumptions: self.assumptions
         )
     }
 }

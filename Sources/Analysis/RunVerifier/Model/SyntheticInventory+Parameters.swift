@@ -61,7 +61,7 @@ extension SyntheticInventory {
                         take(1, of: (configured?.nodes ?? []).map(\.datacenter).filter { !$0.isEmpty }).first
                     case .cluster: take(1, of: configured.map(self.siteNames) ?? []).first
                     case .label(let name): take(1, of: (configured?.nodes ?? []).compactMap { $0.labels[name] }).first
-                    case nil: nil
+                    case nil: plan.wellFormedValue(of: Selection.name(ofParameter: parameter.name), insteadOf: example)
                     }
                 value = parameter.kind == .list ? .strings([text ?? example]) : .string(text ?? example)
             }

@@ -46,13 +46,17 @@ struct OutageMonitor: Sendable {
             let others = group.nodes & down
             let names = rules.names(others).map(\.text).joined(separator: ", ")
             let intended = rules.declaration("full_stop", for: group.nodes)
-            let wait = "wait for each node after its start, and give a wait that does not mention the node 'means_up'"
+            let width = rules.width(of: steps, in: group)
+            let wait =
+                width > others.nonzeroBitCount
+                ? "take down fewer nodes at a time, with 'batch' or 'serial'"
+                : "start each node and wait for it before the next; a wait that does not mention the node needs 'means_up'"
             var findings: [Finding] = []
             if group.isWhole, others | node == group.nodes {
                 let text = "'\(act.step.stepName)' takes down \(target), the last node of the role '\(group.role)'"
                 findings.append(Finding(property: .allNodesDown, text: text, help: "\(wait); \(intended)"))
             }
-            if others.nonzeroBitCount >= rules.width(of: steps, in: group) {
+            if others.nonzeroBitCount >= width {
                 let text = "'\(act.step.stepName)' takes down \(target) before the run has seen \(names) to be back"
                 findings.append(Finding(property: .nextNodeDown, text: text, help: "\(wait); \(intended)"))
             }
@@ -62,6 +66,12 @@ struct OutageMonitor: Sendable {
 
     /// Records the end of a command, or with no report that it was withdrawn.
     mutating func end(_ act: Action, _ report: CommandReport?, _ rules: OutageRules) {
+        if self.stopped != 0, act.effectClass == .starts, let report,
+            report.ending != .exited(status: act.successStatus)
+        {
+            // The run has tried, and a failed start may well be a reason not to start the other nodes.
+            (self.away, self.stopped) = (self.away | self.stopped, 0)
+        }
         let node = rules.bit(of: act.target) & (self.busy | self.away)
         guard node != 0, case let effect = act.effectOnNode(in: rules.model.inventory), effect.takesDown else {
             return

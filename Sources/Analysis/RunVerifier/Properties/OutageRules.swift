@@ -89,8 +89,12 @@ struct OutageRules: Sendable {
 
     /// Says how to declare that an outage of these nodes is intended.
     func declaration(_ key: String, for nodes: UInt16) -> String {
-        let name = self.selections.first { $0.nodes & nodes == nodes && !$0.name.contains(".") }?.name
-        return name.map { "if that is intended, write 'assume: { \(key): [\($0)] }'" }
-            ?? "if that is intended, select the nodes in 'targets' and name them in 'assume: { \(key): […] }'"
+        let written = self.selections.filter { !$0.name.contains(".") }
+        let names =
+            written.first { $0.nodes & nodes == nodes }.map { [$0.name] }
+            ?? written.filter { $0.nodes & nodes != 0 }.map(\.name)
+        return names.isEmpty
+            ? "if that is intended, select the nodes in 'targets' and name them in 'assume: { \(key): […] }'"
+            : "if that is intended, write 'assume: { \(key): [\(names.joined(separator: ", "))] }'"
     }
 }

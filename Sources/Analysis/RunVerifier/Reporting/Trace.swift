@@ -36,6 +36,8 @@ package struct Trace: Sendable {
     /// The value of a parameter or a setting that the path needs, as `NAME=VALUE`, if it is not the default.
     package var otherValue: String?
     package var help: String?
+    /// The first step on the path that does not succeed, with its outcome.
+    var failure: String?
     /// The cost of the trace.
     ///
     /// Lower is better.
@@ -160,7 +162,7 @@ struct TraceBuilder {
                 ? nil : replay.simulated.divergence ?? "the same events happen, but the property holds",
             weight: violation.weight
         )
-        (trace.guesses, trace.help) = (replay.guesses, found?.help)
+        (trace.guesses, trace.help, trace.failure) = (replay.guesses, found?.help, replay.failure)
         return trace
     }
 }

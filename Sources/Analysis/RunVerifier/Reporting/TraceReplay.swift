@@ -19,6 +19,7 @@ struct TraceReplay {
     private(set) var path: [StepName] = []
     /// The guesses about data that the model lacks.
     private(set) var guesses: [String] = []
+    private(set) var failure: String?
     private(set) var isFaithful = true
     private(set) var findings: [Finding] = []
     /// The offset of the clock from the reported time, caused by the search's stretched deadlines.
@@ -326,6 +327,7 @@ struct TraceReplay {
             if outcome == .skipped {
                 self.addLine("\(name) is skipped\(why)", line: line, importance: 1)
             } else if outcome != .succeeded {
+                self.failure = self.failure ?? "\(name) ends as \(outcome.rawValue)"
                 self.addLine("\(name) \(outcome.rawValue)\(why)", line: line, importance: 3)
             } else if let result, self.narration.label(of: key)?.state.check != nil {
                 self.addLine(

@@ -86,12 +86,16 @@ extension VerificationReport {
             inapplicable == 0
             ? [] : ["- \(inapplicable) \(inapplicable == 1 ? "property does" : "properties do") not apply"]
         for (index, warning) in self.warnings.enumerated() {
-            let faults = warning.trace.lines.filter(\.isInjectedFault).map(\.text)
+            let injected = warning.trace.lines.filter(\.isInjectedFault).map(\.text)
+            let faults =
+                injected.isEmpty && warning.kind == .leftStopped ? warning.trace.failure.map { [$0] } ?? [] : injected
             let causes = (warning.kind == .otherValue ? nil : warning.trace.otherValue).map { [$0] + faults } ?? faults
             let isShort = brevity > .whole && !causes.isEmpty
             lines.append("! \(warning.text)\(isShort ? " (if \(causes.joined(separator: ", and ")))" : "")")
             if brevity == .whole {
-                lines += self.lines(of: warning.trace) + (warning.property == nil ? [] : ["    ! \(warning.trace.violation)"])
+                lines +=
+                    self.lines(of: warning.trace)
+                    + (warning.property == nil ? [] : ["    ! \(warning.trace.violation)"])
             }
             if self.warnings.dropFirst(index + 1).first?.help != warning.help {
                 lines.append("    help: \(warning.help)")
@@ -207,7 +211,9 @@ extension VerificationReport {
         if !self.exploration.isComplete {
             lines.append("limit     \(self.whereItEnded)")
             if case let faults = self.exploration.statesByFaults.count - 2, faults >= 0, self.otherValues.isEmpty {
-                lines.append("          every path with at most \(faults.counted("injected fault")) was explored")
+                lines.append(
+                    "          every path with \(faults == 0 ? "no" : "at most \(faults)") injected \(faults == 1 ? "fault" : "faults") was explored"
+                )
             }
             lines.append("          \(self.stateExplosionText)")
         }

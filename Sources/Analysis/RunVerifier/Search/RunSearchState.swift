@@ -191,7 +191,9 @@ struct RunSearchState: Sendable {
         if case .ended(_, let report, _) = event, let act = ending {
             let isIgnored = effects.contains { if case .note(.ignored(.notWaitedFor)) = $0 { true } else { false } }
             self.memory.end(act, report, isWaitedFor: isOpen && !isIgnored, rules)
-            rules.outages.map { self.outages.end(act, report, $0) }
+            if isOpen, !isIgnored, let outages = rules.outages {
+                self.outages.end(act, report, outages)
+            }
         }
         if case .resumed = event {
             // The machine reissues the requests that it still needs, and decides unsent actions again.

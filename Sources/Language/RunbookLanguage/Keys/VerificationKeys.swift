@@ -53,7 +53,12 @@ extension KeyTable {
                 .texts,
                 "The selections whose nodes a run may leave stopped, so that 'verify' does not warn."
             ),
-            Key("caller_notifies", .bool, "Whether the runbook is a building block whose caller reports its failures."),
+            Key(
+                "caller_notifies",
+                .bool,
+                default: false,
+                "Whether the runbook is a building block whose caller reports its failures."
+            ),
         ]
     )
 
