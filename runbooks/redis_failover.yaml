@@ -29,6 +29,7 @@ locks: [redis]
 assume:
   nodes: { servers: 3 }
   begin: { old_primary: [up, down, cut] }
+  left_stopped: [old_primary]
 properties:
   - before: { first: [may_i, look_again_at_primary, look_again], then: promote }
   - before: { first: promote, then: follow }

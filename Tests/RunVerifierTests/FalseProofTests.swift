@@ -345,8 +345,7 @@ import Testing
     func `a field that is not varied is guessed`(condition: String) throws {
         let report = try Self.report(
             "id: look, probe: { tls: { address: 'a:1' } }",
-            "id: ask, \(Self.gate), when: \"steps.look.results[0].\(condition)\"",
-            Self.promote
+            "\(Self.promote), when: \"steps.look.results[0].\(condition)\""
         )
         #expect(report.trace(of: Self.approved)?.guesses.count == 1)
     }
