@@ -70,7 +70,7 @@ import Testing
     @Test func `the simulated selection grows until the limit can be exceeded`() throws {
         #expect(try Prover().report(on: Self.runbook(Self.atMostOne, Self.act("stops"))).violated == [Self.limit])
         let one = try Prover().report(on: Self.runbook(Self.atMostOne, Self.act("stops", on: "[nodes[0]]")))
-        #expect(try Self.verdict(Self.limit, in: one) == "holds" && one.nodes == 2)
+        #expect(try Self.verdict(Self.limit, in: one) == "holds" && one.nodes == 3)
         let both = "{ id: act, run: { targets: nodes, command: [a], effect: changes, batch: { size: 2 } } }"
         let together = try Prover().report(on: Self.runbook("never: { together: [act, act] }", both))
         #expect(together.violated == ["never together: act, act"])
@@ -90,7 +90,7 @@ import Testing
             ("never: { together: [act, act] }", act("changes"), 1),
             (
                 "never: { step: act, unless: 'nodes.filter(n, n != nodes[0]).all(n, n.serving)' }",
-                "{ id: act, run: { targets: nodes, command: [a], effect: stops }, require: 'nodes[0].serving' }", nil
+                "{ id: act, run: { targets: nodes, command: [a], effect: stops }, require: 'nodes[0].serving' }", 1
             ),
             ("after_in_doubt: { step: act, do: fix }", act("changes") + ", " + act("changes", id: "fix"), nil),
         ] as [(String, String, Int?)]

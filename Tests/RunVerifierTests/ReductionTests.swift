@@ -119,7 +119,10 @@ import Testing
         ("has_quorum(ensemble)", true), ("ensemble.all(n, n.serving)", true), ("ensemble[0].serving", false),
         ("ensemble.exists(n, n.name == 'zk3' && !n.serving)", false), ("ensemble.exists(n, n.mode == 'leader')", false),
     ])
-    func `members are interchangeable only if the runbook cannot tell them apart`(when: String, isSymmetric: Bool) throws {
+    func `members are interchangeable only if the runbook cannot tell them apart`(
+        when: String,
+        isSymmetric: Bool
+    ) throws {
         let steps = "  - { id: fix, when: \"\(when)\", run: { local: true, command: [fix], effect: wipes } }"
         let plan = try Prover.plan(Prover.runbook(steps))
         let (few, all) = (try Prover().verification(of: plan), try Prover(isReduced: false).verification(of: plan))
@@ -130,9 +133,9 @@ import Testing
     // The state spaces of the shipped runbooks stay small enough to verify with this fault budget. The numbers of
     // states and of machine calls may exceed the baseline by a fifth.
     @Test(arguments: [
-        ("consumer_lag", 2, 7_600, 4_300), ("restart_service", 2, 138_000, 1_300),
+        ("consumer_lag", 2, 28_000, 12_800), ("restart_service", 2, 138_000, 1_300),
         ("zookeeper_member_lost", 1, 3_400, 2_500), ("rolling_restart_zookeeper", 1, 6_100, 4_500),
-        ("under_replicated_partitions", 1, 67_000, 31_000),
+        ("under_replicated_partitions", 1, 26_500, 31_000),
     ])
     func `shipped runbooks are fully explored within a state budget`(
         name: String,

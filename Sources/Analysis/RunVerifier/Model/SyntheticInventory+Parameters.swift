@@ -11,7 +11,7 @@ extension SyntheticInventory {
 
     /// Chooses values for the parameters that have neither a default nor a name in `given`; secrets need none.
     ///
-    /// Without a configured inventory, nodes get the names that ``make(for:parameters:counts:kafka:plainSize:)`` gives
+    /// Without a configured inventory, nodes get the names that ``make(for:parameters:counts:kafka:plainSize:outageSize:)`` gives
     /// to their role. Two parameters get different nodes, or different sites, if there are enough.
     package static func chosenParameters(
         for plan: Plan,

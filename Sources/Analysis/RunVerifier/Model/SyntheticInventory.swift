@@ -21,13 +21,14 @@ package enum SyntheticInventory {
     ///
     /// A selection's size comes from `counts`, then from `expect_targets`, then from the role's default. Unless
     /// `counts` gives it, it grows until the properties that count nodes can be violated. A role without a default has
-    /// `plainSize` nodes, and at least three if the runbook takes them down, so that their order matters.
+    /// `plainSize` nodes, and at least `outageSize` if the runbook takes them down, so that their order matters.
     package static func make(
         for plan: Plan,
         parameters: [String: Fact],
         counts: [String: Int],
         kafka: KafkaAssumptions = KafkaAssumptions(),
-        plainSize: Int = 1
+        plainSize: Int = 1,
+        outageSize: Int = 3
     ) -> Inventory {
         var nodes: [Node] = []
         for (selection, values) in self.selections(of: plan, parameters: parameters, in: nil) {
@@ -61,7 +62,7 @@ package enum SyntheticInventory {
             let usual = self.sizes[role] ?? (plan.assumptions?.quorums?.contains(role) ?? false ? self.quorumSize : 1)
             // Labels single out members of a cluster that exists, instead of enlarging it.
             let isPart = !labels.isEmpty && usual > 1 && !alike.isEmpty
-            let least = max(usual, plainSize, self.takesDown(selection.name, in: plan) ? self.quorumSize : 1)
+            let least = max(usual, plainSize, self.takesDown(selection.name, in: plan) ? outageSize : 1)
             var wanted = counts[selection.name] ?? self.size(of: selection.name, in: plan, usual: isPart ? 1 : least)
             if parameterNodes != nil {
                 // A node of a quorum needs its peers.

@@ -54,6 +54,7 @@ extension VerificationReport {
             JSONMember("dominating_step", self.dominating.map { .string($0.text) } ?? .null),
             JSONMember("warnings", .array(self.warnings.map(\.json))),
             JSONMember("guessed", .array(exploration.decisions.guessed.sorted().map { .string($0) })),
+            JSONMember("not_proved_with_nodes", self.unprovedNodes.map { .int(Int64($0)) } ?? .null),
             JSONMember("other_values", .array(self.otherValues.map { .string($0) })),
             JSONMember("untried", .array(self.untried.map { .string($0) })),
             JSONMember("not_checked", .array(self.gaps.map(\.json))),

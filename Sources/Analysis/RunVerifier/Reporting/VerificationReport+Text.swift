@@ -175,6 +175,9 @@ extension VerificationReport {
             let list = brevity < .withoutDetails ? texts.joined(separator: ", ") : texts.count.counted("expression")
             lines.append("guessed   as true, false and unknown, because the model lacks the data: \(list)")
         }
+        if let count = self.unprovedNodes {
+            lines.append("size      it was not proved with \(count) nodes; '--nodes SELECTION=3' shows why")
+        }
         if self.isGuessingIncomplete {
             lines.append("guessed   nothing in this verdict: the search that guesses at missing data reached its limit")
         }

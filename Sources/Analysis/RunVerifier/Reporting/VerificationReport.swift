@@ -38,7 +38,10 @@ package struct VerificationReport: Sendable {
     private(set) var ruledOut: Set<StaticPaths.Part> = []
     package var exploration: Exploration
     package var initialStates: Int
-    package var nodes: Int
+    package let nodeNames: [NodeName]
+    package var nodes: Int { self.nodeNames.count }
+    /// The number of nodes of a larger model in which the runbook was not proved.
+    var unprovedNodes: Int?
     package var assumptions: Assumptions
     package var worst: Milliseconds
     /// The worst case if no operator resolves a doubt, or `nil` if no run waits for that.
@@ -71,7 +74,7 @@ package struct VerificationReport: Sendable {
         self.exploration = exploration
         self.warnings = Self.outageWarnings(of: exploration)
         self.initialStates = verification.initialStates
-        self.nodes = verification.binding.inventory.nodes.count
+        self.nodeNames = verification.binding.inventory.nodes.map(\.name)
         self.assumptions = verification.assumptions
         self.hasBrokers = !verification.rules.brokers.isEmpty
         self.hasQuorum =

@@ -136,31 +136,25 @@ struct Verify: ParsableCommand {
         assumptions.kafka = kafka
         assumptions.isConfigured = configuration != nil
         assumptions.givenValues = self.givenValues(plan)
-        var verification: Verification
-        do {
-            verification = try Verification(plan, parameters: values, inventory: inventory, assumptions: assumptions)
-        } catch {
-            Terminal.printMessage("\(error.message)\nhelp: \(error.help)")
-            throw ExitCode.askedWrongly
-        }
-        if self.format == .text {
-            Terminal.output("Verifying the steps of \(plan.runbook) in \(plan.source).")
-        }
         let clock = ContinuousClock()
         let began = clock.now
-        let monitor = SearchMonitor(megabytes: self.memory)
-        var report = monitor.report(on: verification)
-        // A role that the runbook does not take down has one node at first, which some conditions cannot do with.
-        if configuration == nil, report.hasUnexercisedParts,
-            case let more = SyntheticInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka, plainSize: 3),
-            more.nodes.count > inventory.nodes.count,
-            let larger = try? Verification(plan, parameters: values, inventory: more, assumptions: assumptions)
-        {
-            (verification, report) = (larger, monitor.report(on: larger))
+        let report: VerificationReport
+        do {
+            let heading = self.format == .text ? "Verifying the steps of \(plan.runbook) in \(plan.source)." : nil
+            report = try SearchMonitor(megabytes: self.memory).report(heading: heading) { explore in
+                try configuration == nil
+                    ? GeneratedNodes(plan, parameters: values, counts: counts, assumptions: assumptions).report(explore)
+                    : Verification(plan, parameters: values, inventory: inventory, assumptions: assumptions).report(
+                        explore
+                    )
+            }
+        } catch let refusal as Verification.Refusal {
+            Terminal.printMessage("\(refusal.message)\nhelp: \(refusal.help)")
+            throw ExitCode.askedWrongly
         }
-        let names = verification.binding.inventory.nodes.map(\.name.text)
-        if configuration == nil, self.nodes.isEmpty, self.format == .text, !names.isEmpty {
-            Terminal.printMessage("Assuming the nodes \(names.joined(separator: ", ")); '--nodes' or '--config' changes that.")
+        if configuration == nil, self.nodes.isEmpty, self.format == .text, report.nodes > 0 {
+            let names = report.nodeNames.map(\.text).joined(separator: ", ")
+            Terminal.printMessage("Assuming the nodes \(names); '--nodes' or '--config' changes that.")
         }
         switch self.format {
         case .text: Terminal.output(report.text(of: plan, took: clock.now - began, fitsScreen: !self.verbose))

@@ -21,7 +21,12 @@ final class SearchMonitor: Sendable {
     }
 
     /// Verifies a runbook; after SIGINT or SIGTERM the report has what was found until then.
-    func report(on verification: Verification) -> VerificationReport {
+    ///
+    /// `verify` gets the function that runs one search. The heading is printed when the first one starts.
+    func report(
+        heading: String?,
+        _ verify: ((Verification) -> Exploration) throws -> VerificationReport
+    ) rethrows -> VerificationReport {
         let sources = [SIGINT, SIGTERM].map { number in
             signal(number, SIG_IGN)
             let source = DispatchSource.makeSignalSource(signal: number, queue: DispatchQueue(label: "signals"))
@@ -41,7 +46,9 @@ final class SearchMonitor: Sendable {
                 Terminal.write("\r\u{1B}[K", to: STDERR_FILENO)
             }
         }
-        return verification.report { search in
+        var heading = heading
+        return try verify { search in
+            heading.take().map { Terminal.output($0) }
             var exploration = search.explore(
                 with: { count, body in DispatchQueue.concurrentPerform(iterations: count, execute: body) },
                 while: { self.shouldContinue(at: $0) }
