@@ -43,6 +43,8 @@ locks: [{ name: cluster, wait: 10m }]
 assume:
   nodes: { retired: 2 }
   begin: { retired: [up, down, cut], ensemble: [up, down] }
+  left_stopped: [retired]
+  full_stop: [retired]
 
 properties:
   - before: { first: check_membership, then: disable_start }

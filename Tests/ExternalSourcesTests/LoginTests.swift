@@ -64,13 +64,15 @@ import Testing
         // With less than half of its lifetime left, the token is due at once, and still outlives a slow start.
         let token = try await vault.token(ttl: "90s")
         try await vault.call("auth/token/renew", ["token": .string(token), "increment": "44s"])
+        func lastRenewal() async throws -> String? {
+            try await vault.call("auth/token/lookup", ["token": .string(token)])["data"]?["last_renewal"]?.stringValue
+        }
+        let shortened = try #require(await lastRenewal())
         try project.write("token", token)
         try project.write("selfheal.yaml", "cluster: {}\n\(section)")
         let daemon = try await project.serve()
         defer { daemon.signal(SIGKILL) }
-        try await waitUntil("a renewal") {
-            try await vault.call("auth/token/lookup", ["token": .string(token)])["data"]?["ttl"]?.intValue ?? 0 > 45
-        }
+        try await waitUntil("a renewal") { try await lastRenewal() != shortened }
         try await vault.call("auth/token/revoke", ["token": .string(token)])
         try await daemon.writes("Vault refused the token")
         try project.write("token", try await vault.token())

@@ -69,7 +69,7 @@ extension IntegrationTests {
             try await Self.inDirectory { directory in
                 let path = try Selfheal.write(text, "halting.yaml", in: directory)
                 let bare = try await Selfheal.run("verify", "--begin", "ensemble=up", path)
-                #expect(bare.status == 1 && bare.output.contains("no path sends a command of 'halt'"), "\(bare)")
+                #expect(bare.status == 0 && bare.output.contains("guessed   as true, false and unknown"), "\(bare)")
                 let assumed = try await Selfheal.run("verify", "--begin", "ensemble=up", "--prints", "zk2", path)
                 #expect(assumed.output.contains("✓ every step can be reached"), "\(assumed)")
                 #expect(assumed.output.contains("command output is empty or 'zk2'"), "\(assumed)")

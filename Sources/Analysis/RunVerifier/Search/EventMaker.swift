@@ -31,11 +31,7 @@ struct EventMaker: Sendable {
         case .resumed: .resumed
         case .cancelled: .cancelled
         case .triggerResolved: .triggerResolved
-        case .answer(let ask, let variant, let lie):
-            .answer(
-                ask,
-                self.hiding(self.reports(runState.asks[ask], variant, lie, clusterState), variant, ask, runState)
-            )
+        case .answer(let ask, let variant, let lie): self.answer(ask, variant, lie, runState, clusterState)
         case .began(let ask): .began(ask)
         case .ended(let ask, let ending):
             .ended(ask, self.report(runState.asks[ask], ending), hasHappened: ending.takesEffect)
@@ -59,6 +55,18 @@ struct EventMaker: Sendable {
         case .nodesUp: .nodesUp
         case .fault, .progress: preconditionFailure("what happens in the world is no event of the run")
         }
+    }
+
+    private mutating func answer(
+        _ ask: Int,
+        _ variant: Int,
+        _ lie: Move.FalseReport?,
+        _ runState: RunSearchState,
+        _ clusterState: AbstractCluster
+    ) -> RunSearchState.Event {
+        // Nested in the next call, this would copy the cache of facts.
+        let reports = self.reports(runState.asks[ask], variant, lie, clusterState)
+        return .answer(ask, self.hiding(reports, variant, ask, runState))
     }
 
     private func report(
