@@ -76,7 +76,9 @@ import Testing
         }
         for flags in [2, 7] {
             let report = try verify(flags: flags)
-            let isGuessed = try report.text(of: Prover.plan(Prover.runbook("  - pause: 1s")), took: .zero).contains("guessed")
+            let isGuessed = try report.text(of: Prover.plan(Prover.runbook("  - pause: 1s")), took: .zero).contains(
+                "guessed"
+            )
             #expect(report.notChecked == [] && isGuessed == (flags == 7))
         }
     }

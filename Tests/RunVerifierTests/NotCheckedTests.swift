@@ -50,7 +50,10 @@ import Testing
     }
 
     @Test(arguments: [
-        (["\(ping), require: 'size(db) > 2', if_refused: ask, next: promote", ask, promote], "'ping' (line 6) never succeeded"),
+        (
+            ["\(ping), require: 'size(db) > 2', if_refused: ask, next: promote", ask, promote],
+            "'ping' (line 6) never succeeded"
+        ),
         (["\(promote), when: 'size(db) > 2'"], "needs 'size(db) > 2', which was never true"),
         (["\(promote), when: 'parameters.force && settings.wipe'"], "'--param force=VALUE' and '--setting wipe=VALUE'"),
         (
@@ -75,7 +78,8 @@ import Testing
     }
 
     @Test(arguments: [
-        [ping, promote], ["\(promote), when: \"db[0].labels['role'] == 'replica'\""], ["\(promote), when: settings.wipe"],
+        [ping, promote], ["\(promote), when: \"db[0].labels['role'] == 'replica'\""],
+        ["\(promote), when: settings.wipe"],
         ["\(ask), when: '!parameters.force'", promote],
     ])
     func `a promotion behind a label or a default is found`(steps: [String]) throws {

@@ -100,7 +100,9 @@ private struct History {
         case .everyPathNotifies(_, let unless): return isSilent && outcome != unless
         case .everyPathPasses(let step, let unless): return outcome != unless && self.success(of: step) == nil
         case .before(let first, let then):
-            let sent = self.events.firstIndex { if case .sent(let key, _, _) = $0 { key.text == then.text } else { false } }
+            let sent = self.events.firstIndex {
+                if case .sent(let key, _, _) = $0 { key.text == then.text } else { false }
+            }
             return sent.map { $0 < self.success(of: first) ?? .max } ?? false
         case .atMost(let most, _): return self.mostStopped > most
         default: return nil
@@ -108,7 +110,9 @@ private struct History {
     }
 
     private func success(of step: StepName) -> Int? {
-        self.events.firstIndex { if case .left(let key, .succeeded, _, _) = $0 { key.text == step.text } else { false } }
+        self.events.firstIndex {
+            if case .left(let key, .succeeded, _, _) = $0 { key.text == step.text } else { false }
+        }
     }
 
     /// The largest number of running nodes that the run had stopped at one time.

@@ -18,7 +18,7 @@ package struct GeneratedNodes {
         (self.plan, self.parameters, self.counts, self.assumptions) = (plan, parameters, counts, assumptions)
     }
 
-    /// Returns the report on the size that suits the runbook best. `explore` runs one search.
+    /// Returns the report on the size that suits the runbook best; `explore` runs one search.
     package func report(
         _ explore: (Verification) -> Exploration = { $0.explore() }
     ) throws(Verification.Refusal) -> VerificationReport {

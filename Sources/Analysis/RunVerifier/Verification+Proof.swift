@@ -13,7 +13,7 @@ extension Verification {
     /// The maximum number of other sets of values that are searched.
     private static let otherValueLimit = 8
 
-    /// Verifies the runbook. `explore` runs one search.
+    /// Verifies the runbook; `explore` runs one search.
     package func report(_ explore: (Verification) -> Exploration = { $0.explore() }) -> VerificationReport {
         let guessing = self.assuming {
             $0.guesses = !LackedData(self.actual.plan, isConfigured: $0.isConfigured).fields.isEmpty

@@ -5,7 +5,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// The nodes and steps that the warnings about outages concern. Sets of nodes are bit masks.
+/// The nodes and steps that the warnings about outages concern, with sets of nodes as bit masks.
 struct OutageRules: Sendable {
     struct Group: Sendable {
         let role: String

@@ -16,7 +16,7 @@ extension VerificationReport {
         self.items.compactMap { if case .violated(_, let trace) = $0.verdict { trace } else { nil } }
     }
 
-    /// How much is left out so that the report fits a screen. Each level includes those before it.
+    /// How much is left out so that the report fits a screen; each level includes those before it.
     private enum Brevity: Int, CaseIterable, Comparable {
         case whole
         /// The paths of warnings and the list of excused steps.

@@ -14,13 +14,23 @@ extension RunContext {
 
     /// Evaluates an expression whose value is passed on, as by `set`.
     func decide(_ expression: Expression) -> CELValue {
-        self.decide(expression, with: [:], isWanted: { $0.uncertainty == nil && $0 != .list([]) }) { value, _ in value }
+        self.decide(
+            expression,
+            with: [:],
+            isWanted: { $0.uncertainty == nil && $0 != .list([]) },
+            then: { value, _ in value }
+        )
     }
 
     func decideCondition(_ expression: Expression, with extra: NamedValues) -> CELValue {
-        self.decide(expression, with: extra, isWanted: { $0 == .bool(true) }) { value, guess in
-            value.term.map { .guessed(CELProposition($0), guess) } ?? value
-        }
+        self.decide(
+            expression,
+            with: extra,
+            isWanted: { $0 == .bool(true) },
+            then: { value, guess in
+                value.term.map { .guessed(CELProposition($0), guess) } ?? value
+            }
+        )
     }
 
     /// Evaluates a list; an opaque one gets up to two opaque elements.
@@ -48,20 +58,30 @@ extension RunContext {
 
     /// Evaluates an argument of a call; the opaque name of a node is one of the inventory's.
     func decideArgument(_ expression: Expression, isNode: Bool) -> CELValue {
-        self.decide(expression, with: [:], isWanted: { $0.uncertainty == nil }) { value, guess in
-            guard isNode, let term = value.term else {
-                return value
+        self.decide(
+            expression,
+            with: [:],
+            isWanted: { $0.uncertainty == nil },
+            then: { value, guess in
+                guard isNode, let term = value.term else {
+                    return value
+                }
+                let names = self.pinned.nodeNames.map { CELValue.string($0.text) }
+                return names.first { guess(CELProposition(term, .equal, $0)) == true } ?? .missing
             }
-            let names = self.pinned.nodeNames.map { CELValue.string($0.text) }
-            return names.first { guess(CELProposition(term, .equal, $0)) == true } ?? .missing
-        }
+        )
     }
 
     /// Evaluates a duration; an opaque one is a minute.
     func decideDuration(_ expression: Expression) -> CELValue {
-        self.decide(expression, with: [:], isWanted: { $0.uncertainty == nil }) { value, _ in
-            value.term == nil ? value : Fact.span(.minutes(1)).value
-        }
+        self.decide(
+            expression,
+            with: [:],
+            isWanted: { $0.uncertainty == nil },
+            then: { value, _ in
+                value.term == nil ? value : Fact.span(.minutes(1)).value
+            }
+        )
     }
 
     private func decide(
