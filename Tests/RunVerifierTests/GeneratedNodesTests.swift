@@ -31,5 +31,6 @@ import Testing
             "run: { targets: ROLE, command: [x], effect: stops }, require: 'ROLE[0].serving'"
         )
         #expect(report.isProved && report.nodes == 1 && text.contains("not proved with 3 nodes"), "\(text)")
+        #expect(text.contains("· every path ends, except for a model of 3 nodes"), "\(text)")
     }
 }

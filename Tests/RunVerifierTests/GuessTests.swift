@@ -94,7 +94,7 @@ import Testing
         #expect(report.trace(of: Self.approved)?.guesses == [] && text.contains("prints 'go'"), "\(text)")
     }
 
-    @Test func `a new result of the same step is guessed anew`() throws {
+    @Test func `a new result of the same step gets new guesses`() throws {
         let wait =
             "id: up, wait: { http: { url: 'http://db.example.com/' }, until: result.json.ok, every: 1s }, timeout: 1m"
         let boot = "id: boot, probe: { targets: db, ssh: { command: [cat, boot_id] } }"

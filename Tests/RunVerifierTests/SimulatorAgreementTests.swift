@@ -77,7 +77,7 @@ import Testing
     }
 }
 
-/// What one simulation did.
+/// The events of one simulation.
 private struct History {
     let plan: Plan
     let result: SimulationResult

@@ -40,10 +40,7 @@ package struct GeneratedNodes {
         else {
             return report
         }
-        proof.warnings += report.warnings.filter { warning in
-            warning.property == nil && !proof.warnings.contains { $0.kind == warning.kind }
-        }
-        proof.unprovedNodes = report.nodes
+        proof.qualify(byLargerModel: report)
         return proof
     }
 

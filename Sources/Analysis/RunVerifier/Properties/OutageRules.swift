@@ -14,7 +14,7 @@ struct OutageRules: Sendable {
         let isWhole: Bool
     }
 
-    /// What the success of a step shows about the nodes that were started.
+    /// The started nodes that a step's success shows to be back.
     enum Evidence: Sendable {
         /// A command that only reads, or has a `verify`, shows its target to be back; a local one shows all nodes.
         case target

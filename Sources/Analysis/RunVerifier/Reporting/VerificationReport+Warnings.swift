@@ -54,6 +54,25 @@ extension VerificationReport {
         }
     }
 
+    /// Withdraws the `✓` of each property that a model with more nodes did not prove, and takes over its warnings.
+    mutating func qualify(byLargerModel larger: VerificationReport) {
+        self.unprovedNodes = larger.nodes
+        let known = self.warnings.map(\.kind)
+        self.warnings += larger.warnings.filter { $0.property == nil && !known.contains($0.kind) }
+        for (index, item) in self.items.enumerated() {
+            guard case .holds = item.verdict else {
+                continue
+            }
+            let size = "a model of \(larger.nodes) nodes"
+            switch larger.items.first(where: { $0.property == item.property })?.verdict {
+            case .violated(let reason, _), .notChecked(let reason):
+                self.items[index].verdict = .narrowed(reason: "\(size), in which \(reason)")
+            case .open: self.items[index].verdict = .narrowed(reason: "\(size), whose search did not finish")
+            default: break
+            }
+        }
+    }
+
     /// Replaces the counterexamples that need guesses with those that do not.
     mutating func preferTraces(of plain: VerificationReport) {
         for (index, item) in self.items.enumerated() {
