@@ -65,13 +65,67 @@ import Testing
                     "under_replicated": .int(1), "offline": .int(0), "at_min_isr": .int(1), "under_min_isr": .int(0),
                     "reassigning": .int(0), "lag_seconds": .int(0), "lag_messages": .int(0), "lag_group": .string(""),
                     "offline_replicas": .int(0), "lagging_replicas": .int(index == 0 ? 1 : 0), "problem": .string(""),
-                    "hosted_replicas": .int(2),
+                    "hosted_replicas": .int(2), "registered": .bool(true), "single_replica_topics": .strings([]),
+                    "offline_partitions": .strings([]), "displaced_leaders": .int(0), "moves": .strings([]),
+                    "stalled_moves": .int(0),
                 ]
             )
             // Every reported fact is a field that expressions can use.
             let known = Set(ProbeDescriptor.kafka.fields.map(\.name))
             #expect(known.isSuperset(of: report.facts.keys))
         }
+    }
+
+    @Test func `partitions are listed, and a question that is not offered leaves only its own field unknown`()
+        async throws
+    {
+        var scene = Self.scene
+        scene.topics["moved"] = [
+            .init(leader: 2, replicas: [1, 2]), .init(leader: 2, replicas: [1, 2, 4], inSync: [1, 2]),
+            .init(leader: 2, replicas: [1, 2], inSync: [2]),
+        ]
+        scene.topics["moved"]?[1].adding = [4]
+        scene.topics["alone"] = [.init(leader: -1, replicas: [4])]
+        scene.minInSync.merge(["moved": 1, "alone": 1]) { $1 }
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
+        defer { stage.stop() }
+        let ask: [KafkaProbeSpec] = [.replication, .process, .transactions, .moves, .drain, .election]
+        let facts = try await self.probe(Self.inventory(stage), ask)[0].facts
+        #expect(facts["single_replica_topics"] == .strings(["alone"]))
+        #expect(facts["offline_partitions"] == .strings(["alone-0"]))
+        #expect(facts["unrecoverable_partitions"] == .strings(["alone-0"]) && facts["election_losses"] == .strings([]))
+        #expect(facts["moves"] == .strings(["moved-1"]) && facts["stalled_moves"] == .int(1))
+        #expect(facts["displaced_leaders"] == .int(1) && facts["drain_partitions"] == .int(2))
+        #expect(facts["exited"] == .bool(false))
+        #expect(facts["hanging_transactions"] == nil && facts["move_backlog"] == nil)
+        #expect(facts.problemText.contains("DescribeProducers: the broker supports no version"))
+    }
+
+    @Test func `the other brokers are asked once about all brokers that refuse connections`() async throws {
+        var scene = Self.scene
+        scene.alive = [2]
+        scene.topics["orders"] = [
+            .init(leader: 2, replicas: [1, 2, 3], inSync: [2]), .init(leader: -1, replicas: [1]),
+        ]
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
+        defer { stage.stop() }
+        let closed = try ClosedPort()
+        defer { withExtendedLifetime(closed) {} }
+        var inventory = Self.inventory(stage)
+        for index in [0, 2] { inventory.nodes[index].ports["broker"] = Int(closed.port) }
+        let (prober, client) = (try SocketProber(), try SSHClient())
+        let runner = LiveProbeRunner(prober: prober, client: client)
+        var order = ProbeRequest(question: .kafka([.metadata]), targets: ["kafka1", "kafka3"], timeout: .seconds(120))
+        #expect(await runner.probe(order, in: inventory).map { $0.facts["registered"] } == [nil, nil])
+        #expect(stage.asked(of: 2) == [])
+        order = ProbeRequest(question: .kafka([.process]), targets: order.targets, timeout: order.timeout)
+        for report in await runner.probe(order, in: inventory) {
+            #expect(report.facts["registered"] == .bool(false) && report.facts["exited"] == nil)
+            #expect(report.facts.problemText.contains("no longer list it, and report 1 under-replicated and 1 offline"))
+        }
+        #expect(stage.asked(of: 2).count { $0.hasPrefix("18v") } == 1)
+        await client.shutDown()
+        await prober.shutdown()
     }
 
     @Test func `other brokers are reached at their configured addresses`() async throws {

@@ -103,6 +103,36 @@ extension IntegrationTests {
 
         // MARK: Helpers
 
+        @Test func `a broker that has exited is reported with its log, and a cut one with the others' view`()
+            async throws
+        {
+            try await self.withLab("--mode", "kraft") {
+                let configuration = ["--config", self.lab.configuration]
+                try await self.command("break", "broker", "--member", "kafka3")
+                try self.lab.edit("log/kafka.log", on: "kafka3") {
+                    $0 + "ERROR No readable meta.properties\n" + String(repeating: "INFO shutting down\n", count: 30)
+                }
+                try await self.waitUntilRegistered(brokers: 2)
+                let words = ["probe", "kafka", "kafka3", "--ask", "process", "--timeout", "2m"]
+                let exited = try await Selfheal.run(words + configuration)
+                #expect(
+                    exited.output.contains(/exited +true/) && exited.output.contains(/registered +false/),
+                    "\(exited)"
+                )
+                #expect(exited.output.contains("No readable meta.properties | INFO shutting down | INFO"), "\(exited)")
+
+                try await self.command("break", "cut", "--member", "kafka3")
+                let end = ContinuousClock.now + Selfheal.timeLimit
+                var cut: Selfheal.Outcome
+                // On a busy machine the other brokers may miss the monitor's short timeout.
+                repeat {
+                    cut = try await Selfheal.run(["probe", "monitors", "kafka3"] + configuration)
+                } while !cut.output.contains("the other brokers") && ContinuousClock.now < end
+                #expect(cut.output.contains("the other brokers no longer list it, and report"), "\(cut)")
+                #expect(!cut.output.contains(/health +(up|down)/), "\(cut)")
+            }
+        }
+
         @discardableResult
         private func command(_ words: String..., status: Int32 = 0) async throws -> Selfheal.Outcome {
             let outcome = try await Selfheal.run(["lab"] + words + ["--folder", self.lab.directory])

@@ -36,6 +36,30 @@ import Testing
         #expect(clusterState.kafka("kafka1", "at_min_isr", "under_min_isr") == [.int(at), .int(under)])
     }
 
+    @Test func `a killed broker has exited, and is registered until its session expires`() throws {
+        var clusterState = try self.clusterState("zookeeper: 3")
+        func process(_ clusterState: SimulatedCluster) -> [Fact?] {
+            let facts = clusterState.facts(of: "kafka3", asking: .kafka([.process]))
+            return [facts["registered"], facts["exited"]]
+        }
+        #expect(process(clusterState) == [.bool(true), .bool(false)])
+        clusterState.inject(.kill, ["kafka3"])
+        #expect(process(clusterState) == [.bool(true), .bool(true)])
+        clusterState.advance(seconds: 18)
+        #expect(process(clusterState) == [.bool(false), .bool(true)])
+    }
+
+    @Test func `a scenario overrides the healthy values of the questions that are asked`() throws {
+        let answers = "answers: [{ kafka: { throttled: true, moves: [orders-3], drain_plan: x }, on: kafka1 }]"
+        let clusterState = try self.clusterState("controllers: 3", answers)
+        func values(_ node: NodeName) -> [Fact?] {
+            let facts = clusterState.facts(of: node, asking: .kafka([.replication, .throttles]))
+            return [facts["throttled"], facts["moves"], facts["drain_plan"]]
+        }
+        #expect(values("kafka1") == [.bool(true), .strings(["orders-3"]), nil])
+        #expect(values("kafka2") == [.bool(false), .strings([]), nil])
+    }
+
     @Test func `metadata is frozen while ZooKeeper has no quorum`() throws {
         var clusterState = try self.clusterState("zookeeper: 3")
         clusterState.inject(.kill, ["zk1", "zk2"])

@@ -131,7 +131,7 @@ struct EngineConfiguration: Sendable {
     }
 
     private func service(_ service: Service) -> String {
-        let verbs = ["start", "stop", "restart", "status"].map { verb in
+        let verbs = ["start", "stop", "restart", "status", "logs"].map { verb in
             "\(verb): [\(Self.quote(self.layout.serviceCommand)), \(service.rawValue), \(verb)]"
         }
         return "  \(service.rawValue): { \(verbs.joined(separator: ", ")) }"

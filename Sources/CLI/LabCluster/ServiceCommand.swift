@@ -19,7 +19,7 @@ enum ServiceCommand {
         #!/bin/sh
         # Replaces systemctl: starts and stops one service on one lab host.
         #
-        #   SELFHEAL_LAB_HOST=zk1 service NAME start|stop|restart|status
+        #   SELFHEAL_LAB_HOST=zk1 service NAME start|stop|restart|status|logs
         #
         # sshd sets SELFHEAL_LAB_HOST for every login. 'start' returns once the daemon is launched, before it is serving.
         # Starting a running service and stopping a stopped one both succeed.
@@ -96,7 +96,7 @@ enum ServiceCommand {
             fi
         }
 
-        [ $# -eq 2 ] || refuse 2 'usage: service NAME start|stop|restart|status'
+        [ $# -eq 2 ] || refuse 2 'usage: service NAME start|stop|restart|status|logs'
         name=$1
         host=${SELFHEAL_LAB_HOST:-}
         [ -n "$host" ] || refuse 2 'SELFHEAL_LAB_HOST is not set, so this is not a lab host'
@@ -128,7 +128,8 @@ enum ServiceCommand {
             stop) stop ;;
             restart) stop && start ;;
             status) status ;;
-            *) refuse 2 "'$2' is not one of start, stop, restart, status" ;;
+            logs) tail -n 200 "$home/log/$name.log" ;;
+            *) refuse 2 "'$2' is not one of start, stop, restart, status, logs" ;;
         esac
 
         """#

@@ -27,8 +27,35 @@ extension LiveProbeRunner {
         }
         let asked = Set(questions.compactMap { ProbeKafka.KafkaProbeSpec(rawValue: $0.rawValue) })
         let start = ContinuousClock.now
-        var facts = await probe.ask(asked, using: self.prober).facts
+        let isBroker = node.has(.kafkaBroker) && !probe.asksAsController
+        // A silent broker uses up the timeout, so the others are asked shortly before it ends.
+        let witnessTime = min(Milliseconds(timeout.count / 3), BrokerWitnesses.timeLimit)
+        let early = Task {
+            try await Task.sleep(for: timeout.duration - witnessTime.duration)
+            if isBroker { _ = await self.testimony(about: node, in: inventory, witnessTime) }
+        }
+        let port = node.kafkaPortName(asking: questions)
+        let asksProcess = questions.contains(.process)
+        async let isOpen = asksProcess ? self.askTCP(port, of: node, timeout)["open"] : nil
+        let report = await probe.ask(asked, using: self.prober)
+        early.cancel()
+        var facts = report.facts
         facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
+        let isRefused = report.answered == false
+        if isBroker, report.isSilent || isRefused && asksProcess {
+            let testimony = await self.testimony(about: node, in: inventory, witnessTime)
+            facts["registered"] = testimony?.isListed.map { .bool($0) }
+            facts.addProblem(testimony?.text)
+        } else if isBroker, !isRefused {
+            facts["registered"] = facts["serving"]
+        }
+        if asksProcess, isRefused {
+            let process = await self.process(of: node, in: inventory, by: start + timeout.duration)
+            facts["exited"] = process.hasExited.map { .bool($0) }
+            facts.addProblem(process.problem)
+        } else if asksProcess, await isOpen == .bool(true) || report.answered == true {
+            facts["exited"] = .bool(false)
+        }
         return facts
     }
 
@@ -39,7 +66,7 @@ extension LiveProbeRunner {
     }
 
     /// Returns `nil` for a node without a `broker` port.
-    private func probe(
+    func probe(
         of node: Node,
         asking questions: [RunPlan.KafkaProbeSpec],
         in inventory: Inventory,
@@ -136,6 +163,20 @@ extension KafkaReport {
         facts["hosted_replicas"] = self.hostedReplicas.map { .int(Int64($0)) }
         facts["lagging_replicas"] = self.laggingReplicas.map { .int(Int64($0)) }
         facts["need_all_replicas"] = self.needAllReplicas.map { .int(Int64($0)) }
+        facts["single_replica_topics"] = self.singleReplicaTopics.map { .strings($0) }
+        facts["offline_partitions"] = self.offlinePartitions.map { .strings($0) }
+        facts["displaced_leaders"] = self.displacedLeaders.map { .int(Int64($0)) }
+        facts["moves"] = self.moves.map { .strings($0) }
+        facts["stalled_moves"] = self.stalledMoves.map { .int(Int64($0)) }
+        facts["move_backlog"] = self.moveBacklog.map { .int($0) }
+        facts["throttled"] = self.throttled.map { .bool($0) }
+        facts["hanging_transactions"] = self.hangingTransactions.map { .strings($0) }
+        facts["drain_plan"] = self.drainPlan.map { .string($0) }
+        facts["drain_partitions"] = self.drainPartitions.map { .int(Int64($0)) }
+        facts["drain_obstacles"] = self.drainObstacles.map { .strings($0) }
+        facts["election_plan"] = self.electionPlan.map { .string($0) }
+        facts["election_losses"] = self.electionLosses.map { .strings($0) }
+        facts["unrecoverable_partitions"] = self.unrecoverablePartitions.map { .strings($0) }
         facts["lag_seconds"] = self.lagSeconds.map { .int($0) }
         facts["lag_messages"] = self.lagMessages.map { .int($0) }
         facts["lag_group"] = self.lagGroup.map { .string($0) }

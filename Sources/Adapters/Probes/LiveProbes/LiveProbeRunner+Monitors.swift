@@ -65,6 +65,7 @@ extension LiveProbeRunner {
                 )
             }
         let judged = self.judge(facts, by: monitor, about: node, asking: question)
-        return await self.addingVantageResults(judged, of: node, asking: question, in: inventory, timeout)
+        let seen = await self.addingVantageResults(judged, of: node, asking: question, in: inventory, timeout)
+        return await self.addingWitnesses(seen, of: node, asking: question, in: inventory, timeout)
     }
 }

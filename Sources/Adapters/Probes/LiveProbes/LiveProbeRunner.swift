@@ -24,6 +24,7 @@ package struct LiveProbeRunner: ProbeRunner {
     let prober: SocketProber
     let ssh: SSHProbeRunner
     let kafkaKeys = KafkaKeys()
+    let witnesses = BrokerWitnesses()
     let requests: RequestLedger
     /// The libcurl client.
     ///
@@ -154,7 +155,7 @@ package struct LiveProbeRunner: ProbeRunner {
         }
     }
 
-    private func askTCP(_ name: String, of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
+    func askTCP(_ name: String, of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
         guard let port = node.port(named: name).flatMap({ UInt16(exactly: $0) }) else {
             return ["problem": .string("\(node.name) has no port '\(name)'")]
         }

@@ -11,12 +11,14 @@ struct ClusterView: Hashable, Sendable {
     var controller: Int32
     /// The topics, if they were requested.
     var topics: [MetadataRequest.Topic]
+    var racks: [Int32: String]
 
     init(_ reply: MetadataRequest.Reply) {
         self.brokers = reply.brokers.sorted { $0.id < $1.id }
         self.clusterID = reply.clusterID
         self.controller = reply.controller
         self.topics = reply.topics
+        self.racks = reply.racks
     }
 
     func broker(_ id: Int32) -> KafkaBroker? {
@@ -45,6 +47,19 @@ struct ClusterView: Hashable, Sendable {
             }
         }
         return found
+    }
+
+    /// The partitions that meet a condition, sorted by topic and index.
+    func sortedPartitions(
+        where isWanted: (MetadataRequest.Partition) -> Bool
+    ) -> [(name: TopicPartition, partition: MetadataRequest.Partition)] {
+        self.topics
+            .flatMap { topic in
+                topic.partitions.filter(isWanted).map {
+                    (name: TopicPartition(topic: topic.name, partition: $0.index), partition: $0)
+                }
+            }
+            .sorted { $0.name < $1.name }
     }
 
     /// Describes how two views differ in their brokers and controller, or returns `nil` if they agree.

@@ -11,7 +11,7 @@ extension KafkaProbe {
     private static let width = 16
 
     /// The groups' committed offsets on one leader's partitions.
-    private typealias Commits = [TopicPartition: [(group: String, offset: Int64)]]
+    typealias Commits = [TopicPartition: [(group: String, offset: Int64)]]
 
     /// Returns a report that has only the lag fields and their problems.
     func lag(by deadline: ContinuousClock.Instant, using prober: SocketProber) async -> KafkaReport {
@@ -75,7 +75,7 @@ extension KafkaProbe {
 
     // MARK: Committed offsets
 
-    private func commits(over connection: inout KafkaConnection) async throws(KafkaProblem) -> Commits {
+    func commits(over connection: inout KafkaConnection) async throws(KafkaProblem) -> Commits {
         let listed = try await connection.ask(ListGroupsRequest())
         guard listed.error == .none else {
             throw connection.problem(.refused(listed.error), KafkaAPI.listGroups.name)

@@ -32,10 +32,12 @@ extension KafkaProbe {
             return
         }
         // A partition with all of its replicas in sync is neither at nor under its minimum, so a healthy cluster is not asked.
+        let (asksReplication, asksMinimums) = (questions.contains(.replication), questions.contains(.minISR))
         let wanted = topics.filter { topic in
-            topic.partitions.contains { $0.isUnderReplicated || questions.contains(.minISR) && $0.replicas > 1 }
+            topic.partitions.contains { asksReplication && $0.isUnderReplicated || asksMinimums && $0.replicas > 1 }
         }
-        let offersMoves = questions.contains(.replication) && connection.offers(.listPartitionReassignments)
+        let needsMoves = !questions.isDisjoint(with: [.moves, .drain])
+        let offersMoves = (asksReplication || needsMoves) && connection.offers(.listPartitionReassignments)
         let hasZooKeeperQuorum = quorum == nil && (offersMoves || !wanted.isEmpty) ? await self.zooKeeperQuorum() : nil
         async let settings = self.minimums(of: wanted, crossCheck, quorum, hasZooKeeperQuorum)
         async let asked = offersMoves ? self.moves(crossCheck, quorum, hasZooKeeperQuorum) : nil
@@ -43,6 +45,9 @@ extension KafkaProbe {
             report.note(problem)
             return
         }
+        async let hanging = questions.contains(.transactions) ? self.hangingTransactions(crossCheck) : nil
+        let election = questions.contains(.election) ? ElectionPlan(crossCheck.view) : nil
+        async let losses = self.losses(of: election, crossCheck)
         let moves = await asked
         if case .failure(let problem) = moves {
             guard problem.reason != .refused(.clusterAuthorizationFailed) || !topics.isEmpty else {
@@ -50,11 +55,27 @@ extension KafkaProbe {
                 return
             }
             // A user who may not list reassignments still gets the counts; replicas being added then count as missing.
-            if problem.reason != .refused(.clusterAuthorizationFailed) { report.note(problem) }
+            if needsMoves || problem.reason != .refused(.clusterAuthorizationFailed) { report.note(problem) }
+        } else if needsMoves, !offersMoves {
+            report.note(connection.problem(.noCommonVersion, KafkaAPI.listPartitionReassignments.name))
         }
-        if questions.contains(.replication) {
-            report.count(topics, adding: try? moves?.get())
+        let adding = try? moves?.get()
+        if asksReplication {
+            report.count(topics, adding: adding)
+            report.list(crossCheck.view, adding: adding)
         }
+        if questions.contains(.drain), let adding, let own = report.id {
+            let plan = DrainPlan(draining: own, in: crossCheck.view, moving: Set(adding.keys))
+            (report.drainPlan, report.drainPartitions) = (plan.json, plan.moves.count)
+            report.drainObstacles = Array(plan.obstacles.prefix(KafkaReport.listLimit))
+        }
+        if questions.contains(.moves), let adding {
+            report.moveBacklog = report.value(of: await self.backlog(of: adding, crossCheck))
+        }
+        report.hangingTransactions = report.value(of: await hanging)
+        report.electionPlan = election?.json
+        report.unrecoverablePartitions = election?.unrecoverable.prefix(KafkaReport.listLimit).map(\.text)
+        report.electionLosses = report.value(of: await losses)
         switch await settings {
         case .success(let minimums): report.count(wanted, minimums: minimums, for: questions)
         case .failure(let problem): report.note(problem)
@@ -79,7 +100,7 @@ extension KafkaProbe {
         _ crossCheck: MetadataCrossCheck,
         _ quorum: QuorumState?,
         _ hasZooKeeperQuorum: Bool?
-    ) async -> Result<[TopicPartition: Int32], KafkaProblem>? {
+    ) async -> Result<[TopicPartition: [Int32]], KafkaProblem>? {
         var request = SlowRequest(api: .listPartitionReassignments, viewDigest: crossCheck.view.digest)
         var endpoint = self.endpoint
         switch quorum {
@@ -169,13 +190,25 @@ extension KafkaProbe {
 }
 
 extension KafkaReport {
-    fileprivate mutating func count(_ topics: [MetadataRequest.Topic], adding: [TopicPartition: Int32]?) {
+    fileprivate mutating func list(_ view: ClusterView, adding: [TopicPartition: [Int32]]?) {
+        let single = view.topics.filter { $0.partitions.contains { $0.replicas == 1 } }
+        self.singleReplicaTopics = Array(single.map(\.name).sorted().prefix(Self.listLimit))
+        self.offlinePartitions = view.partitions(where: \.isOffline).sorted().prefix(Self.listLimit).map(\.text)
+        self.moves = adding?.keys.sorted().prefix(Self.listLimit).map(\.text)
+        let alive = view.ids
+        self.stalledMoves = adding?.values.count { !alive.isSuperset(of: $0) }
+        guard let own = self.id else { return }
+        let displaced = view.partitions { $0.prefersMember && $0.isMemberInSync && $0.leader >= 0 && $0.leader != own }
+        self.displacedLeaders = displaced.isEmpty ? 0 : adding.map { displaced.subtracting($0.keys).count }
+    }
+
+    fileprivate mutating func count(_ topics: [MetadataRequest.Topic], adding: [TopicPartition: [Int32]]?) {
         var (offline, underReplicated, offlineReplicas, lagging) = (0, 0, 0, 0)
         for topic in topics {
             for partition in topic.partitions {
                 let added = adding?[TopicPartition(topic: topic.name, partition: partition.index)]
                 offline += partition.isOffline ? 1 : 0
-                underReplicated += partition.isUnderReplicated(adding: added ?? 0) ? 1 : 0
+                underReplicated += partition.isUnderReplicated(adding: Int32(clamping: added?.count ?? 0)) ? 1 : 0
                 let isLagging = partition.isMemberReplica && !partition.isMemberInSync && !partition.isOffline
                 lagging += isLagging && added == nil ? 1 : 0
                 offlineReplicas += partition.offlineReplicas.count { $0 == self.id }

@@ -6,7 +6,10 @@ import Probes
 /// A request that a degraded broker holds, also after the client has closed the connection.
 struct SlowRequest: Sendable {
     /// The requests that may be held: all others are answered from the broker's memory.
-    static let apis: [KafkaAPI] = [.describeConfigs, .listPartitionReassignments, .describeQuorum, .listOffsets]
+    static let apis: [KafkaAPI] = [
+        .describeConfigs, .listPartitionReassignments, .describeQuorum, .listOffsets, .describeProducers,
+        .describeLogDirs,
+    ]
 
     /// A broker gives up a forwarded request after 60 seconds, and a disk read ends or the broker fails.
     private static let expiry: Int64 = 65_000

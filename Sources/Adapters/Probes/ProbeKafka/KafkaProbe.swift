@@ -30,6 +30,18 @@ package enum KafkaProbeSpec: String, CaseIterable, Hashable, Sendable {
     case quorum
     /// How many partitions need all of their replicas for a write.
     case minISR = "min_isr"
+    /// Whether the process has exited, which only the caller can find out.
+    case process
+    /// Whether the broker's replication is throttled.
+    case throttles
+    /// The hanging transactions on the partitions that the broker leads.
+    case transactions
+    /// The bytes that the reassignments still have to copy.
+    case moves
+    /// A plan that moves all replicas off the broker.
+    case drain
+    /// A plan for an unclean election, and its losses.
+    case election
 }
 
 /// Probes one broker, and cross-checks its answers with other brokers where needed.
@@ -90,6 +102,7 @@ package struct KafkaProbe: Sendable {
                 report.serving = false
                 self.clearSlowRequests()
             }
+            if case .connection(let outcome) = error.reason { report.isSilent = outcome != .refused }
             report.note(error)
         }
         return report
@@ -119,8 +132,9 @@ package struct KafkaProbe: Sendable {
         using prober: SocketProber,
         into report: inout KafkaReport
     ) async throws(KafkaProblem) {
-        let asksTopics = !questions.isDisjoint(with: [.replication, .minISR])
+        let asksTopics = !questions.isDisjoint(with: [.replication, .minISR, .transactions, .moves, .drain, .election])
         var crossCheck = MetadataCrossCheck(probe: self, asksTopics: asksTopics, deadline: deadline, prober: prober)
+        crossCheck.keepsReplicas = !questions.isDisjoint(with: [.moves, .drain, .election])
         try await crossCheck.queryBrokers(&connection)
         let clusterID = crossCheck.view.clusterID
         report.clusterID = clusterID
@@ -131,6 +145,8 @@ package struct KafkaProbe: Sendable {
         async let lag = questions.contains(.lag) ? self.lag(by: deadline, using: prober) : nil
         report.id = try await self.identify(in: crossCheck.view, by: deadline, using: prober)
         crossCheck.own = report.id
+        let throttledID = questions.contains(.throttles) ? report.id : nil
+        async let throttled = self.isThrottled(throttledID, by: deadline, using: prober)
         if self.asksAsController, let quorum = await found {
             self.concludeVote(quorum, into: &report)
             return
@@ -145,6 +161,7 @@ package struct KafkaProbe: Sendable {
         if asksTopics, crossCheck.doubt == nil {
             await self.takeReplication(questions, crossCheck, quorum, over: &connection, into: &report)
         }
+        report.throttled = report.value(of: await throttled)
         if let lag = await lag {
             (report.lagSeconds, report.lagMessages, report.lagGroup) = (lag.lagSeconds, lag.lagMessages, lag.lagGroup)
             report.problems += lag.problems.filter { !report.problems.contains($0) }

@@ -6,10 +6,15 @@
 /// `nil` always means unknown. A missing answer, or one that another broker contradicts, never becomes a number or
 /// `false`. A refused connection does.
 package struct KafkaReport: Hashable, Sendable {
+    /// The maximum number of entries in a list.
+    static let listLimit = 100
+
     /// Whether it responded in Kafka's protocol.
     ///
     /// This is `false` only if the port refuses connections.
     package var answered: Bool?
+    /// Whether the connection or the metadata timed out, or the host could not be reached.
+    package var isSilent = false
     /// Whether the cluster lists it as a live broker.
     package var serving: Bool?
     /// Whether it is the active controller.
@@ -39,6 +44,30 @@ package struct KafkaReport: Hashable, Sendable {
     package var needAllReplicas: Int?
     /// The partitions of ``atMinISR`` that have this broker in sync.
     var partitionsKept: Int?
+    package var singleReplicaTopics: [String]?
+    package var offlinePartitions: [String]?
+    /// Partitions that prefer this broker and have it in sync, are not being moved, and have another leader.
+    package var displacedLeaders: Int?
+
+    /// The partitions that are being reassigned.
+    package var moves: [String]?
+    /// Partitions that are being moved to a broker that is not alive.
+    package var stalledMoves: Int?
+    /// The bytes that the replicas being added still lack.
+    package var moveBacklog: Int64?
+    /// Whether the broker has a dynamic replication throttle of its own.
+    package var throttled: Bool?
+    /// See ``OpenTransaction/text``.
+    package var hangingTransactions: [String]?
+
+    /// See ``DrainPlan``.
+    package var drainPlan: String?
+    package var drainPartitions: Int?
+    package var drainObstacles: [String]?
+    /// See ``ElectionPlan``.
+    package var electionPlan: String?
+    package var electionLosses: [String]?
+    package var unrecoverablePartitions: [String]?
 
     /// The age of the oldest unread record among the groups that this broker coordinates.
     package var lagSeconds: Int64?
@@ -68,5 +97,11 @@ package struct KafkaReport: Hashable, Sendable {
     mutating func note(_ problem: KafkaProblem) {
         let text = "\(problem)"
         if !self.problems.contains(text) { self.problems.append(text) }
+    }
+
+    /// Returns the value, or notes the problem.
+    mutating func value<Value>(of result: Result<Value, KafkaProblem>?) -> Value? {
+        if case .failure(let problem) = result { self.note(problem) }
+        return try? result?.get()
     }
 }

@@ -28,6 +28,8 @@ struct MetadataCrossCheck {
     private(set) var replicationDistrust: String?
     /// The id of the probed broker, if known.
     var own: Int32?
+    /// Whether the view has the ids of all replicas.
+    var keepsReplicas = false
     private var hasQuorum = false
 
     init(probe: KafkaProbe, asksTopics: Bool, deadline: ContinuousClock.Instant, prober: SocketProber) {
@@ -42,7 +44,9 @@ struct MetadataCrossCheck {
 
     mutating func queryBrokers(_ connection: inout KafkaConnection) async throws(KafkaProblem) {
         self.hasQuorum = connection.hasControllerQuorum
-        self.view = ClusterView(try await connection.ask(self.request))
+        var request = self.request
+        request.keepsReplicas = self.keepsReplicas
+        self.view = ClusterView(try await connection.ask(request))
     }
 
     mutating func confirm(over connection: inout KafkaConnection) async {

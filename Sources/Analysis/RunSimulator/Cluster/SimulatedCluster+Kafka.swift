@@ -34,9 +34,28 @@ extension SimulatedCluster {
     /// `nil` if the node does not speak Kafka's protocol.
     func kafkaFacts(at place: Place, _ asked: [KafkaProbeSpec]) -> [String: Fact]? {
         if let voter = self.askedController(at: place, asked) {
-            return self.controllerFacts(voter, asked)
+            return self.controllerFacts(voter, asked).merging(voter.process.exitFacts(asked)) { $1 }
         }
-        return if case .broker(let index) = place { self.brokerFacts(index, asked) } else { nil }
+        guard case .broker(let index) = place else {
+            return nil
+        }
+        let broker = self.group.brokers[index]
+        var facts = self.brokerFacts(index, asked).merging(broker.process.exitFacts(asked)) { $1 }
+        if facts["answered"] == .bool(true) {
+            facts["registered"] = facts["serving"]
+        } else if facts["answered"] == nil || asked.contains(.process),
+            self.group.listed(in: broker.datacenter).contains(where: {
+                $0.name != broker.name && $0.isResponsive && self.isConfirmed($0)
+            })
+        {
+            facts["registered"] = .bool(broker.isListed)
+        }
+        // These two do not need an answer from the broker.
+        let script = self.answer(of: broker.name, to: .kafka(asked))?.facts ?? [:]
+        for name in ["registered"] + (asked.contains(.process) ? ["exited"] : []) {
+            facts[name] = script[name] ?? facts[name]
+        }
+        return facts
     }
 
     // MARK: Controllers
@@ -105,8 +124,9 @@ extension SimulatedCluster {
         if asked.contains(.quorum) {
             facts.merge(self.controllers.facts) { $1 }
         }
-        for (name, fact) in script?.facts ?? [:] where asked.contains(name.hasPrefix("lag_") ? .lag : .replication) {
-            facts[name] = fact
+        for question in asked {
+            facts.merge(question.healthyFacts) { $1 }
+            facts.merge(script?.facts.filter { question.fields.contains($0.key) } ?? [:]) { $1 }
         }
         return facts
     }
@@ -195,5 +215,11 @@ extension SimulatedCluster {
                 + "request handler threads"
             self.record([], [harm])
         }
+    }
+}
+
+extension SimulatedProcess {
+    fileprivate func exitFacts(_ asked: [KafkaProbeSpec]) -> [String: Fact] {
+        asked.contains(.process) && !self.isCut ? ["exited": .bool(self.phase == .down)] : [:]
     }
 }

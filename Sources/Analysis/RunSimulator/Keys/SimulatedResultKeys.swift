@@ -98,11 +98,11 @@ extension KeyTable {
 
     static let kafkaCounts = KeyTable(
         "kafka_counts",
-        [
-            "under_replicated", "offline", "offline_replicas", "at_min_isr", "under_min_isr", "reassigning",
-            "lag_seconds", "lag_messages",
-        ]
-        .map { (name: String) in Key(name, .count, "The value of result.\(name).") }
+        ProbeDescriptor.kafka.fields.filter { kafkaAnswerFields.contains($0.name) }.map { $0.key(default: nil) }
+    )
+
+    private static let kafkaAnswerFields = Set(
+        KafkaProbeSpec.allCases.filter { $0 != .quorum }.flatMap(\.fields) + ["registered"]
     )
 
     private static func answer(to descriptor: ProbeDescriptor) -> KeyTable {

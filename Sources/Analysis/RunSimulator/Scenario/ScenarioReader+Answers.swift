@@ -86,8 +86,8 @@ extension ScenarioReader {
         }
         defer { fields.finish() }
         var facts: [String: Fact] = [:]
-        for name in fields.table.names {
-            facts[name] = fields.int(name).map { .int($0) }
+        for field in ProbeDescriptor.kafka.fields where fields.table.names.contains(field.name) {
+            facts[field.name] = self.fact(field, fields)
         }
         return facts
     }

@@ -19,7 +19,7 @@ extension ScenarioReader {
         return descriptor.samples.result(with: given)
     }
 
-    private func fact(_ field: ProbeField, _ fields: ScenarioFields) -> Fact? {
+    func fact(_ field: ProbeField, _ fields: ScenarioFields) -> Fact? {
         let name = field.name
         switch field.type {
         case .bool: return fields.bool(name).map { .bool($0) }

@@ -23,7 +23,10 @@ extension ClusterModel {
         _ clusterState: AbstractCluster
     ) -> [String: Fact] {
         guard !node.isCut else {
-            return Self.silence
+            guard case .kafka(let ask) = question, ask != [.quorum], self.kinds[index] == .broker else {
+                return Self.silence
+            }
+            return Self.silence.merging(self.listing(of: index, clusterState)) { $1 }
         }
         switch (question, self.kinds[index]) {
         case (.tcp(let port), _):

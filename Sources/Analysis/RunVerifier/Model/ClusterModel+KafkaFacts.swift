@@ -32,10 +32,31 @@ extension ClusterModel {
         _ clusterState: AbstractCluster
     ) -> [String: Fact]? {
         let isBroker = self.kinds[index] == .broker
+        // Only a process that is really down has exited, whatever its port seems to say.
+        let hasExited = node.phase == .down && clusterState[index].phase == .down
+        let process: [String: Fact] = asked.contains(.process) ? ["exited": .bool(hasExited)] : [:]
         if self.controllers.contains(index), !isBroker || asked == [.quorum] && !self.has(.omitsCombinedControllers) {
-            return self.controllerFacts(index, node, asked, clusterState)
+            return self.controllerFacts(index, node, asked, clusterState).merging(process) { $1 }
         }
-        return isBroker ? self.brokerFacts(index, node, asked, clusterState) : nil
+        guard isBroker else {
+            return nil
+        }
+        var facts = self.brokerFacts(index, node, asked, clusterState).merging(process) { $1 }
+        if facts["answered"] == .bool(true) {
+            facts["registered"] = facts["serving"]
+        } else if facts["answered"] == nil || asked.contains(.process) {
+            facts.merge(self.listing(of: index, clusterState)) { $1 }
+        }
+        return facts
+    }
+
+    /// Returns `registered` as the other brokers report it, if one of them can be asked.
+    func listing(of index: Int, _ clusterState: AbstractCluster) -> [String: Fact] {
+        let hasWitness = self.site(of: index).contains {
+            $0 != index && self.brokerFacts($0, clusterState[$0], [], clusterState)["serving"] == .bool(true)
+                && clusterState[$0].isReachable
+        }
+        return hasWitness ? ["registered": .bool(clusterState[index].isListed)] : [:]
     }
 
     // MARK: Controllers
@@ -121,6 +142,10 @@ extension ClusterModel {
         facts["alive_brokers"] = .int(Int64(listed.count))
         facts["broker_id"] = .int(Int64(self.inventory.nodes[index].id ?? index))
         facts["cluster_id"] = .string(self.inventory.clusterID(of: self.inventory.nodes[index]))
+        // A search with guesses makes these opaque, if the plan reads them.
+        for question in asked {
+            facts.merge(question.healthyFacts) { $1 }
+        }
         if asked.contains(.replication) {
             self.addReplication(of: index, clusterState, to: &facts)
         }

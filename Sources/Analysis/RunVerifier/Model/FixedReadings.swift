@@ -15,7 +15,7 @@ struct FixedReadings {
     /// Any other result field counts as not varied, so a new field cannot be overlooked.
     private static let varied: Set<String> = [
         "name", "host", "id", "datacenter", "rack", "data_dir", "log_dir", "roles", "voter", "labels", "ports",
-        "broker_id",
+        "broker_id", "registered", "exited",
         "target", "answered", "serving", "open", "health", "problem", "outcome", "succeeded", "attempts", "step",
         "mode", "zxid", "epoch", "data", "cluster_id", "node_count", "synced_followers", "quorum_size",
         "controller", "alive_brokers", "quorum_leader", "synced_voters", "lag_seconds", "lag_messages",

@@ -113,7 +113,9 @@ struct EventMaker: Sendable {
             return reports
         }
         return reports.map { report in
-            guard report.facts.count > 1, report.facts["answered"] != .bool(false) else {
+            // Other brokers supply `registered` for a silent one.
+            let own = report.facts.count - (report.facts["registered"] == nil ? 0 : 1)
+            guard own > 1, report.facts["answered"] != .bool(false) else {
                 return report
             }
             let hidden = OpaqueSource(resultOf: step, on: report.target).facts(fields)

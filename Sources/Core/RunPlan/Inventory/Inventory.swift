@@ -249,7 +249,7 @@ package struct JumpAccess: Hashable, Sendable, Codable {
 /// The commands that start, stop and query a service, such as those of `systemctl`.
 package struct Service: Hashable, Sendable, Codable {
     package var name: String
-    /// By verb: `start`, `stop`, `restart`, `status`.
+    /// By verb: `start`, `stop`, `restart`, `status`; and ``logsKey``.
     package var commands: [String: [String]]
 
     package init(name: String, commands: [String: [String]]) {

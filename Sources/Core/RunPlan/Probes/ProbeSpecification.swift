@@ -80,4 +80,16 @@ package enum KafkaProbeSpec: String, Hashable, Sendable, Codable, CaseIterable {
     case quorum = "quorum"
     /// The partitions whose `min.insync.replicas` is all of their replicas.
     case minISR = "min_isr"
+    /// Whether the process has exited.
+    case process = "process"
+    /// Whether the broker's replication is throttled.
+    case throttles = "throttles"
+    /// The hanging transactions on the partitions that the broker leads.
+    case transactions = "transactions"
+    /// The bytes that the reassignments still have to copy.
+    case moves = "moves"
+    /// A plan that moves all replicas off the broker.
+    case drain = "drain"
+    /// A plan for an unclean election, and its losses.
+    case election = "election"
 }

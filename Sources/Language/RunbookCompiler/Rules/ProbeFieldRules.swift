@@ -8,15 +8,7 @@ import RunbookSource
 
 /// Warns about reading a result field that the probe did not request, and that is therefore always unknown.
 enum ProbeFieldRules {
-    private static let kafka: [KafkaProbeSpec: [String]] = [
-        .replication: [
-            "under_replicated", "offline", "at_min_isr", "under_min_isr", "reassigning", "offline_replicas",
-            "lagging_replicas", "hosted_replicas",
-        ],
-        .minISR: ["need_all_replicas"],
-        .lag: ["lag_seconds", "lag_messages", "lag_group"],
-        .quorum: ["quorum_leader", "quorum_size", "synced_voters"],
-    ]
+    private static let kafka = Dictionary(uniqueKeysWithValues: KafkaProbeSpec.allCases.map { ($0, $0.fields) })
     private static let zookeeper: [ZooKeeperProbeSpec: [String]] = [
         .mntr: ["synced_followers", "quorum_size"], .diskEpoch: ["data"], .clusterID: ["cluster_id"],
     ]

@@ -79,6 +79,7 @@ extension KeyTable {
         "service",
         [Key("systemctl", .identifier, "A systemd unit. Commands that are not given run 'systemctl VERB UNIT'.")]
             + ServiceVerb.allCases.map { Key($0.rawValue, .command, "The command for 'do: \($0.rawValue)'.") }
+            + [Key(Service.logsKey, .command, "Prints the end of the log. Defaults to journalctl for a systemd unit.")]
     )
 
     static let person = KeyTable(

@@ -161,7 +161,7 @@ extension ConfigurationReader {
         if let unit = reader.text("systemctl").flatMap({ self.name($0, "unit") }) {
             service.commands = Self.systemctl(unit.value)
         }
-        for verb in Self.verbs {
+        for verb in Self.verbs + [Service.logsKey] {
             if let words = self.command(verb, &reader) {
                 service.commands[verb] = words
             }

@@ -154,10 +154,10 @@ struct ListReassignmentsRequest: KafkaRequest {
 
     struct Reply: Hashable, Sendable {
         var error: KafkaErrorCode
-        /// The number of replicas being added, by partition.
+        /// The brokers whose replicas are being added, by partition.
         ///
-        /// It is zero if replicas are only being removed.
-        var adding: [TopicPartition: Int32]
+        /// The list is empty if replicas are only being removed.
+        var adding: [TopicPartition: [Int32]]
     }
 
     func write(to writer: inout KafkaWriter, version: Int16) {
@@ -175,14 +175,14 @@ struct ListReassignmentsRequest: KafkaRequest {
             for _ in 0..<(try reader.readCount(ofAtLeast: 8) ?? 0) {
                 let index = try reader.readInt32()
                 try reader.skip(4 * (try reader.readCount(ofAtLeast: 4) ?? 0))
-                let adding = try reader.readCount(ofAtLeast: 4) ?? 0
-                try reader.skip(4 * adding)
+                let adding = try reader.readList(ofAtLeast: 4) { reader throws(KafkaWireError) in try reader.readInt32()
+                }
                 let removing = try reader.readCount(ofAtLeast: 4) ?? 0
                 try reader.skip(4 * removing)
                 try reader.skipTags()
                 // Some brokers also list partitions that are not being reassigned.
-                guard adding + removing > 0 else { continue }
-                reply.adding[TopicPartition(topic: topic, partition: index)] = Int32(clamping: adding)
+                guard adding.count + removing > 0 else { continue }
+                reply.adding[TopicPartition(topic: topic, partition: index)] = adding
             }
             try reader.skipTags()
         }

@@ -17,7 +17,11 @@ struct DescribeConfigsRequest: KafkaRequest {
         var name: String
         var error: KafkaErrorCode
         var values: [String: String]
+        /// The keys that are set dynamically for this one broker, even if Kafka hides their values.
+        var ownDynamicKeys: Set<String> = []
     }
+
+    private static let dynamicBrokerSource: Int8 = 2
 
     var resources: [Resource]
     var keys: [String]
@@ -47,24 +51,26 @@ struct DescribeConfigsRequest: KafkaRequest {
             try reader.skipString()  // error message
             _ = try reader.readInt8()
             let name = try reader.readString()
-            var values: [String: String] = [:]
+            var answer = Answer(name: name, error: error, values: [:])
             for _ in 0..<(try reader.readCount(ofAtLeast: 5) ?? 0) {
                 let key = try reader.readString()
                 let value = try reader.readNullableString()
-                try Self.skipRest(of: &reader, version)
-                if self.keys.contains(key) { values[key] = value }
+                let source = try Self.readSource(from: &reader, version)
+                guard self.keys.contains(key) else { continue }
+                answer.values[key] = value
+                if source == Self.dynamicBrokerSource { answer.ownDynamicKeys.insert(key) }
             }
             try reader.skipTags()
-            return Answer(name: name, error: error, values: values)
+            return answer
         }
         try reader.skipTags()
         return answers
     }
 
-    /// Skips the fields that follow a setting's value.
-    private static func skipRest(of reader: inout KafkaReader, _ version: Int16) throws(KafkaWireError) {
+    /// Reads the fields that follow a setting's value, and returns its source, which version 0 lacks.
+    private static func readSource(from reader: inout KafkaReader, _ version: Int16) throws(KafkaWireError) -> Int8? {
         _ = try reader.readBool()  // read-only
-        try reader.skip(1)  // the default, or in later versions the source
+        let source = try reader.readInt8()  // in version 0, whether it is the default
         _ = try reader.readBool()  // sensitive
         if version >= 1 {
             for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {
@@ -79,5 +85,6 @@ struct DescribeConfigsRequest: KafkaRequest {
             try reader.skipString()
         }
         try reader.skipTags()
+        return version >= 1 ? source : nil
     }
 }

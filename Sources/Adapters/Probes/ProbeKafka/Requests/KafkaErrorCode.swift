@@ -24,7 +24,9 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
     package static let topicAlreadyExists = Self(rawValue: 36)
     package static let invalidReplicationFactor = Self(rawValue: 38)
     package static let invalidRequest = Self(rawValue: 42)
+    package static let transactionalIDAuthorizationFailed = Self(rawValue: 53)
     package static let unsupportedCompressionType = Self(rawValue: 76)
+    package static let transactionalIDNotFound = Self(rawValue: 105)
 
     private static let names: [Int16: String] = [
         -1: "UNKNOWN_SERVER_ERROR", 0: "NONE", 1: "OFFSET_OUT_OF_RANGE", 3: "UNKNOWN_TOPIC_OR_PARTITION",
@@ -39,6 +41,7 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
         19: "NOT_ENOUGH_REPLICAS", 20: "NOT_ENOUGH_REPLICAS_AFTER_APPEND", 24: "INVALID_GROUP_ID",
         25: "UNKNOWN_MEMBER_ID", 27: "REBALANCE_IN_PROGRESS", 36: "TOPIC_ALREADY_EXISTS",
         38: "INVALID_REPLICATION_FACTOR", 44: "POLICY_VIOLATION", 76: "UNSUPPORTED_COMPRESSION_TYPE",
+        53: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", 105: "TRANSACTIONAL_ID_NOT_FOUND",
         114: "MISMATCHED_ENDPOINT_TYPE", 115: "UNSUPPORTED_ENDPOINT_TYPE",
     ]
 

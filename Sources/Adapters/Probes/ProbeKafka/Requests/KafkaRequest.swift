@@ -17,10 +17,14 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     case apiVersions = 18
     case createTopics = 19
     case describeConfigs = 32
+    case describeLogDirs = 35
     case saslAuthenticate = 36
     case listPartitionReassignments = 46
     case describeQuorum = 55
     case describeCluster = 60
+    case describeProducers = 61
+    case describeTransactions = 65
+    case listTransactions = 66
 
     /// The supported versions.
     var versions: ClosedRange<Int16> {
@@ -41,6 +45,8 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .listPartitionReassignments: 0...0
         case .describeQuorum: 0...2
         case .describeCluster: 0...1
+        case .describeLogDirs: 1...4
+        case .describeProducers, .describeTransactions, .listTransactions: 0...0
         }
     }
 
@@ -51,7 +57,8 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .listGroups, .apiVersions: 3
         case .describeConfigs: 4
         case .saslHandshake, .produce, .fetch, .offsetCommit, .findCoordinator, .createTopics: .max
-        case .saslAuthenticate: 2
+        case .saslAuthenticate, .describeLogDirs: 2
+        case .describeProducers, .describeTransactions, .listTransactions: 0
         case .listPartitionReassignments, .describeQuorum, .describeCluster: 0
         }
     }
@@ -75,6 +82,10 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .listPartitionReassignments: "ListPartitionReassignments"
         case .describeQuorum: "DescribeQuorum"
         case .describeCluster: "DescribeCluster"
+        case .describeLogDirs: "DescribeLogDirs"
+        case .describeProducers: "DescribeProducers"
+        case .describeTransactions: "DescribeTransactions"
+        case .listTransactions: "ListTransactions"
         }
     }
 }

@@ -24,6 +24,16 @@ struct ListOffsetsRequest: KafkaRequest {
     /// The special timestamp for the record with the highest timestamp, from version 7.
     static let newest: Int64 = -3
 
+    /// The part of the log that counts.
+    enum Reach: Sendable {
+        /// Up to the first open transaction; needs version 2.
+        case stable
+        /// Up to the high watermark.
+        case replicated
+        /// The broker's whole log, even if it is not the leader.
+        case local
+    }
+
     struct Answer: Hashable, Sendable {
         var partition: TopicPartition
         var error: KafkaErrorCode
@@ -38,8 +48,11 @@ struct ListOffsetsRequest: KafkaRequest {
     /// Brokers reject duplicate partitions.
     var wanted: [(topic: String, partitions: [(index: Int32, timestamp: Int64)])]
 
+    var reach: Reach
+
     /// Groups the partitions by topic and sorts them by name, so that equal requests encode identically.
-    init(_ timestamps: [TopicPartition: Int64]) {
+    init(_ timestamps: [TopicPartition: Int64], reach: Reach = .replicated) {
+        self.reach = reach
         self.wanted = Dictionary(grouping: timestamps.keys, by: \.topic)
             .sorted { $0.key < $1.key }
             .map { topic, keys in
@@ -51,8 +64,8 @@ struct ListOffsetsRequest: KafkaRequest {
     }
 
     func write(to writer: inout KafkaWriter, version: Int16) {
-        writer.write(Int32(-1))  // a client, not a replica
-        if version >= 2 { writer.write(Int8(0)) }  // include uncommitted records
+        writer.write(Int32(self.reach == .local ? -2 : -1))  // the replica id of a debugging tool, or of a client
+        if version >= 2 { writer.write(Int8(self.reach == .stable ? 1 : 0)) }  // isolation level
         writer.writeList(self.wanted) { writer, topic in
             writer.write(topic.topic)
             writer.writeList(topic.partitions) { writer, partition in

@@ -42,6 +42,12 @@ struct MetadataRequest: KafkaRequest {
         var leaderEpoch: Int32 = -1
         /// The brokers whose replica is in a failed log directory, or that are down.
         var offlineReplicas: [Int32] = []
+        /// Whether the broker in `member` is the first replica.
+        var prefersMember = false
+        /// The replicas in order of preference, if the request `keepsReplicas`.
+        var replicaIDs: [Int32] = []
+        /// The ISR, if the request `keepsReplicas`.
+        var inSyncIDs: [Int32] = []
     }
 
     struct Topic: Hashable, Sendable {
@@ -56,11 +62,14 @@ struct MetadataRequest: KafkaRequest {
         /// The active controller in ZooKeeper mode, any live broker in KRaft mode, or -1.
         var controller: Int32
         var topics: [Topic]
+        var racks: [Int32: String] = [:]
     }
 
     var topics: Topics
     /// The broker whose ISR membership is recorded for each partition, if any.
     var member: Int32?
+    /// Whether the ids of all replicas are kept, which costs two allocations for each partition.
+    var keepsReplicas = false
 
     func write(to writer: inout KafkaWriter, version: Int16) {
         let names: [String]? =
@@ -86,13 +95,14 @@ struct MetadataRequest: KafkaRequest {
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
         if version >= 3 { _ = try reader.readInt32() }  // throttle time
+        var racks: [Int32: String] = [:]
         let brokers = try reader.readList(ofAtLeast: 9, limit: Self.brokerLimit) { reader throws(KafkaWireError) in
             let broker = KafkaBroker(
                 id: try reader.readInt32(),
                 host: try reader.readString(),
                 port: try reader.readInt32()
             )
-            try reader.skipString()  // rack
+            racks[broker.id] = try reader.readNullableString()
             try reader.skipTags()
             return broker
         }
@@ -103,7 +113,7 @@ struct MetadataRequest: KafkaRequest {
         }
         if (8...10).contains(version) { _ = try reader.readInt32() }
         try reader.skipTags()
-        return Reply(brokers: brokers, clusterID: clusterID, controller: controller, topics: topics)
+        return Reply(brokers: brokers, clusterID: clusterID, controller: controller, topics: topics, racks: racks)
     }
 
     private func topic(
@@ -131,10 +141,8 @@ struct MetadataRequest: KafkaRequest {
         let index = try reader.readInt32()
         let leader = try reader.readInt32()
         let leaderEpoch = version >= 7 ? try reader.readInt32() : -1
-        let replicas = try reader.readCount(ofAtLeast: 4) ?? 0
-        let isMemberReplica = try self.findMember(among: replicas, in: &reader)
-        let inSync = try reader.readCount(ofAtLeast: 4) ?? 0
-        let isMemberInSync = try self.findMember(among: inSync, in: &reader)
+        let replicas = try self.brokers(from: &reader)
+        let inSync = try self.brokers(from: &reader)
         var offline: [Int32] = []
         for _ in 0..<(version >= 5 ? try reader.readCount(ofAtLeast: 4) ?? 0 : 0) {
             offline.append(try reader.readInt32())
@@ -144,24 +152,34 @@ struct MetadataRequest: KafkaRequest {
             index: index,
             error: error,
             leader: leader,
-            replicas: Int32(clamping: replicas),
-            inSync: Int32(clamping: inSync),
-            isMemberInSync: isMemberInSync,
-            isMemberReplica: isMemberReplica,
+            replicas: Int32(clamping: replicas.count),
+            inSync: Int32(clamping: inSync.count),
+            isMemberInSync: inSync.member != nil,
+            isMemberReplica: replicas.member != nil,
             leaderEpoch: leaderEpoch,
-            offlineReplicas: offline
+            offlineReplicas: offline,
+            prefersMember: replicas.member == 0,
+            replicaIDs: replicas.ids,
+            inSyncIDs: inSync.ids
         )
     }
 
-    private func findMember(among count: Int, in reader: inout KafkaReader) throws(KafkaWireError) -> Bool {
-        guard let member = self.member else {
+    /// Reads a list of broker ids, and finds the position of `member` in it.
+    private func brokers(
+        from reader: inout KafkaReader
+    ) throws(KafkaWireError) -> (count: Int, member: Int?, ids: [Int32]) {
+        let count = try reader.readCount(ofAtLeast: 4) ?? 0
+        guard self.member != nil || self.keepsReplicas else {
             try reader.skip(4 * count)
-            return false
+            return (count, nil, [])
         }
-        var isFound = false
-        for _ in 0..<count where try reader.readInt32() == member {
-            isFound = true
+        var member: Int?
+        var ids: [Int32] = []
+        for position in 0..<count {
+            let id = try reader.readInt32()
+            if id == self.member { member = position }
+            if self.keepsReplicas { ids.append(id) }
         }
-        return isFound
+        return (count, member, ids)
     }
 }

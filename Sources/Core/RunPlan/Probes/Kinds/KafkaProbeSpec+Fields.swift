@@ -1,0 +1,51 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+extension KafkaProbeSpec {
+    /// The result fields that only this question gives.
+    package var fields: [String] {
+        switch self {
+        case .metadata: []
+        case .replication:
+            [
+                "under_replicated", "offline", "at_min_isr", "under_min_isr", "reassigning", "offline_replicas",
+                "lagging_replicas", "hosted_replicas", "single_replica_topics", "offline_partitions",
+                "displaced_leaders", "moves", "stalled_moves",
+            ]
+        case .lag: ["lag_seconds", "lag_messages", "lag_group"]
+        case .quorum: ["quorum_leader", "quorum_size", "synced_voters"]
+        case .minISR: ["need_all_replicas"]
+        case .process: ["exited"]
+        case .throttles: ["throttled"]
+        case .transactions: ["hanging_transactions"]
+        case .moves: ["move_backlog"]
+        case .drain: ["drain_plan", "drain_partitions", "drain_obstacles"]
+        case .election: ["election_plan", "election_losses", "unrecoverable_partitions"]
+        }
+    }
+
+    /// The values in a healthy cluster of the fields that the simulator and the verifier do not model.
+    package var healthyFacts: [String: Fact] {
+        switch self {
+        case .metadata, .lag, .quorum, .minISR, .process: [:]
+        case .replication:
+            [
+                "single_replica_topics": .strings([]), "offline_partitions": .strings([]),
+                "displaced_leaders": .int(0), "moves": .strings([]), "stalled_moves": .int(0),
+            ]
+        case .throttles: ["throttled": .bool(false)]
+        case .transactions: ["hanging_transactions": .strings([])]
+        case .moves: ["move_backlog": .int(0)]
+        case .drain:
+            [
+                "drain_plan": .string(#"{"version":1,"partitions":[]}"#), "drain_partitions": .int(0),
+                "drain_obstacles": .strings([]),
+            ]
+        case .election:
+            [
+                "election_plan": .string(#"{"partitions":[]}"#), "election_losses": .strings([]),
+                "unrecoverable_partitions": .strings([]),
+            ]
+        }
+    }
+}

@@ -1,0 +1,34 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import LiveProbes
+
+@Suite struct LogExcerptTests {
+    @Test func `the last errors and the end are kept, without stack frames`() {
+        let log = """
+            INFO starting
+            ERROR Encountered fatal fault
+            java.lang.RuntimeException: No readable meta.properties files found.
+            \tat kafka.server.ExceptionHandler.run(KafkaRaftServer.scala:1)
+            \t... 3 more
+            INFO shutting down 1
+            INFO shutting down 2\r
+
+            INFO shut down completed
+
+            """
+        #expect(
+            LogExcerpt.text(of: log) == "ERROR Encountered fatal fault | java.lang.RuntimeException: No readable "
+                + "meta.properties files found. | INFO shutting down 2 | INFO shut down completed"
+        )
+    }
+
+    @Test func `the text is limited and has no control characters`() {
+        let line = "ERROR \u{1B}[2J\t\u{202E}a" + String(repeating: "\u{301}", count: 500) + "\n"
+        let text = LogExcerpt.text(of: String(repeating: line, count: 10) + "one\ntwo\n")
+        #expect(text.unicodeScalars.count < 800 && text.hasSuffix("… | one | two"))
+        #expect(!text.unicodeScalars.contains { $0.value < 0x20 || $0 == "\u{202E}" })
+    }
+}
