@@ -28,7 +28,7 @@
 #                      shell, and crashes a simulated engine at every relevant point of 14 runbooks; resumes where it was stopped.
 #                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons.
 #                      SELFHEAL=FILE injects the faults into that binary instead of the debug build
-# make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
+# make fuzz            fuzzes the JMX decoder, and then the parser, the checker and CEL, with libFuzzer for ten minutes each; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
 .PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-release test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
 

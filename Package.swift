@@ -332,12 +332,14 @@ let package = Package(
             ]
         ),
         wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
+        module("Adapters/Probes/JMXWire"),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
         module("Adapters/Probes/ProbeKafka", ["Crypto", "CryptoExtras", "Failover", "Probes", "RunVocabulary"]),
         module(
             "Adapters/Probes/LiveProbes",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Failover", "HTTPRequests", "HostCommands",
+                "JMXWire",
                 "KubernetesAPI", "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore",
                 "RunExecutor",
                 "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO",
@@ -436,6 +438,7 @@ let package = Package(
             ["CELExpressions", "RunPlan", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
         ),
         executable("Fuzzing/RunbookFuzzer", ["HostileCorpus"]),
+        module("Fuzzing/JMXFuzzer", ["JMXWire"]),
 
         // Tests. Those that depend on `selfheal` run the program.
         module("Tests/Support/TestSupport", ["Crypto", "LabBrokers", "RunVocabulary", "RunbookSource"]),
@@ -517,6 +520,7 @@ let package = Package(
                 "SelfhealConfiguration", "TestSupport", "selfheal",
             ]
         ),
+        tests("JMXWireTests", ["JMXFuzzer", "JMXWire", "TestSupport"]),
         tests("PluginTests", ["TestSupport", "selfheal"]),
         tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
         tests(

@@ -20,6 +20,7 @@ enum ProbeFixture {
         at node: Node? = nil,
         trusting authorities: String? = nil,
         endpoints: [HTTPEndpoint]? = nil,
+        jmx: JMXAccess? = nil,
         resolverFile: String = "/dev/null",
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
@@ -36,6 +37,7 @@ enum ProbeFixture {
         let order = ProbeRequest(question: question, targets: node.map { [$0.name] } ?? [], timeout: timeout)
         var inventory = Inventory(clusterName: "practice", clusterID: "", nodes: node.map { [$0] } ?? [], services: [])
         inventory.endpoints = endpoints
+        inventory.jmx = jmx
         let reports = await runner.probe(order, in: inventory)
         await transfer.shutdown()
         await client.shutDown()

@@ -26,7 +26,7 @@ import Testing
         let daemon = try Running(["serve"], environment: environment)
         defer { daemon.signal(SIGKILL) }
         try await daemon.says("watched runbooks: restart_pod\n")
-        #expect(daemon.complaint.contains("'jmx_port' uses RMI"))
+        #expect(!daemon.complaint.contains("RB0570"))
         let plan = try await Selfheal.run(
             ["plan", "builtin:restart_pod", "--param", "node=kafka-1"],
             environment: environment

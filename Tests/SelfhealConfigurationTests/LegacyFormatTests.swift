@@ -208,13 +208,13 @@ private struct Example {
 
     /// For each example, whether it is used as it stands, and its diagnostics.
     private static let results: [String: (isUsed: Bool, codes: [UInt16])] = [
-        "local development": (true, [570]),
-        "installed template": (true, [570]),
-        "inside a ConfigMap": (true, [570]),
+        "local development": (true, []),
+        "installed template": (true, []),
+        "inside a ConfigMap": (true, []),
         "smallest development": (false, [103]),
         "staging": (true, []),
-        "production without its name": (false, [570, 584]),
-        "production by its name": (false, [566, 570, 584]),
+        "production without its name": (false, [584]),
+        "production by its name": (false, [566, 584]),
         "cascade recovery": (false, [584]),
         "quorum recovery": (false, [584]),
         "high throughput": (false, [584]),

@@ -84,7 +84,7 @@ import Testing
             monitoring:
               interval_seconds: 30
               timeout_seconds: 15
-              methods: ["socket", ❶"jmx"❶]
+              methods: ["socket", "jmx"]
             recovery:
               max_attempts: 3
             ❷dashboards❷: ${NOBODY_NEEDS_THIS}
@@ -107,12 +107,7 @@ import Testing
             environment: ["SMTP_USERNAME": "alerts", "SMTP_PASSWORD": "p"]
         )
         let source = loaded.source
-        #expect(loaded.diagnostics.first?.code.number == 570 && loaded.diagnostics.first?.span == source["❶"])
-        #expect(
-            Array(loaded.diagnostics.dropFirst()) == [
-                .unsupportedKey("dashboards", at: source["❷"])
-            ]
-        )
+        #expect(loaded.diagnostics == [.unsupportedKey("dashboards", at: source["❷"])])
         let configuration = try #require(loaded.configuration)
         #expect(configuration.inventory.nodes.map(\.name) == ["kafka-1", "zk-1"])
         #expect(configuration.storeDirectory == "/etc/selfheal/.selfheal")

@@ -61,6 +61,15 @@ package final class TLSConnection: Sendable {
         receiving count: Int,
         timeout: Duration
     ) async throws(TransferError) -> [UInt8] {
+        try await self.exchange(bytes, receiving: count...count, timeout: timeout)
+    }
+
+    /// Sends a request and reads until the number of response bytes is in a range.
+    package func exchange(
+        _ bytes: [UInt8],
+        receiving count: ClosedRange<Int>,
+        timeout: Duration
+    ) async throws(TransferError) -> [UInt8] {
         let deadline = ContinuousClock.now + timeout
         return try await self.perform {
             guard let parked = self.parked.withLock({ $0.take() }) else {
@@ -112,7 +121,7 @@ package final class TLSConnection: Sendable {
 
     private func exchange(
         _ bytes: [UInt8],
-        _ count: Int,
+        _ count: ClosedRange<Int>,
         over handle: EasyHandle,
         by deadline: ContinuousClock.Instant
     ) -> Result<[UInt8], TransferError> {
@@ -129,10 +138,10 @@ package final class TLSConnection: Sendable {
             }
         }
         var answer: [UInt8] = []
-        while answer.count < count {
+        while answer.count < count.lowerBound {
             var received = 0
             var code = CURLE_OK
-            let room = min(Self.chunkSize, count - answer.count)
+            let room = min(Self.chunkSize, count.upperBound - answer.count)
             let chunk = unsafe [UInt8](unsafeUninitializedCapacity: room) { buffer, filled in
                 code = unsafe curl_easy_recv(handle.pointer, buffer.baseAddress, room, &received)
                 filled = code == CURLE_OK ? received : 0

@@ -12,6 +12,10 @@ package enum CredentialCheck {
         var findings = (inventory.endpoints ?? []).flatMap { endpoint in
             self.findings(for: "endpoint \(endpoint.url)", endpoint.token ?? endpoint.password, [endpoint.authorities])
         }
+        if let jmx = inventory.jmx {
+            let files = [jmx.encryption?.authorities, jmx.encryption?.certificate, jmx.encryption?.key]
+            findings += self.findings(for: "jmx", jmx.password, files, mustBePrivate: true)
+        }
         if let kubernetes = inventory.kubernetes {
             findings += self.findings(for: "kubernetes", kubernetes.token, [kubernetes.authorities])
         }

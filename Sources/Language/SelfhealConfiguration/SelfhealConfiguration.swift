@@ -299,6 +299,7 @@ extension SelfhealConfiguration {
         Key("roles", .map(.table(.roleTraits)), "The traits of roles that are not built in, by role name."),
         Key("kafka", .table(.kafka), "TLS and SASL for Kafka probes."),
         Key("kubernetes", .table(.kubernetes), "The Kubernetes API server, and the credentials for it."),
+        Key("jmx", .table(.jmx), "The login and TLS settings for JMX over RMI."),
         Key(
             "endpoints",
             ValueType.list(.table(.endpoint)).with(["maxItems": ConfigurationReader.endpointLimit.settingJSON]),

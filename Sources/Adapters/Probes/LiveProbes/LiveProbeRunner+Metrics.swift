@@ -19,7 +19,7 @@ extension LiveProbeRunner {
         return await self.askForJSON(HTTPRequest(url: url), in: inventory, timeout, PrometheusAnswer.facts)
     }
 
-    func askJMX(
+    func askJolokia(
         _ asked: ProbeCall<String>,
         of node: Node?,
         in inventory: Inventory,

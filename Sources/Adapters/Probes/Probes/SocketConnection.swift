@@ -45,6 +45,15 @@ package struct SocketConnection: ~Copyable {
         try await self.perform(send: bytes, readLimit: count, until: .bytes(count), timeout: timeout)
     }
 
+    /// Sends a request and reads the first bytes that arrive, for a protocol whose replies have no length.
+    package mutating func exchange(
+        _ bytes: [UInt8],
+        receivingUpTo limit: Int,
+        timeout: Duration
+    ) async throws(SocketFailure) -> [UInt8] {
+        try await self.perform(send: bytes, readLimit: limit, until: .anyBytes, timeout: timeout)
+    }
+
     /// Closes the connection immediately.
     package consuming func close() {}
 

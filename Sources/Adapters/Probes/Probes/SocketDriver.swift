@@ -292,7 +292,7 @@ final class SocketDriver {
                     return self.finish(job, .tooLong)
                 }
                 // A short read has drained the socket, so only end of file can remain.
-                if count < min(Self.readChunk, wanted), !hasEnd { return }
+                if count < min(Self.readChunk, wanted), !hasEnd, job.request.until != .anyBytes { return }
             } else if count == 0 {
                 let isWhole = job.request.until == .end && hasSentAll
                 return self.finish(job, isWhole ? .completed : .endedEarly)
@@ -330,6 +330,7 @@ final class SocketDriver {
         switch job.request.until {
         case .end, .connected: return job.request.readLimit - job.received.count + 1
         case .bytes(let count): return job.received.count < count ? count - job.received.count : nil
+        case .anyBytes: return job.received.isEmpty ? job.request.readLimit : nil
         }
     }
 

@@ -13,6 +13,8 @@ package struct SocketExchange: Hashable, Sendable {
         case connected
         /// Exactly this many bytes arrived; bytes beyond them are left unread.
         case bytes(Int)
+        /// At least one byte arrived; bytes beyond the read limit are left unread.
+        case anyBytes
     }
 
     /// The default read limit, which is fifty times the longest `mntr` output.

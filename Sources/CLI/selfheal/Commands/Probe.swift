@@ -43,7 +43,7 @@ struct ProbeCommand: AsyncParsableCommand {
             selfheal probe prometheus --url http://prometheus:9090 --query 'up{job="kafka"}'
             selfheal probe kubernetes --namespace kafka --pod kafka-0
             selfheal probe dns --name kafka1.example
-            selfheal probe jmx kafka1 --port 8778 --mbean java.lang:type=Memory --attribute HeapMemoryUsage --inner used
+            selfheal probe jmx kafka1 --port jmx --mbean java.lang:type=Memory --attribute HeapMemoryUsage --inner used
             selfheal probe ssh zk1 --command "df -P /"
             selfheal probe monitors kafka1
             Exit status: 0 if every node answered (with monitors: is up), 1 if not, 2 for wrong usage, 3 for an internal failure.

@@ -29,6 +29,8 @@ package struct Inventory: Hashable, Sendable, Codable {
     package var kubernetes: KubernetesAccess?
     /// The settings for HTTP probes and requests; `nil` if the configuration has none.
     package var endpoints: [HTTPEndpoint]?
+    /// The settings for JMX over RMI; `nil` if the configuration has none.
+    package var jmx: JMXAccess?
     /// The nodes that are asked over SSH whether they can reach an unresponsive node.
     package var vantage: [NodeName]?
     /// The roles that the configuration declares, sorted by name; `nil` if it declares none.
@@ -101,6 +103,7 @@ package struct Inventory: Hashable, Sendable, Codable {
         case kafka = "kafka"
         case kubernetes = "kubernetes"
         case endpoints = "endpoints"
+        case jmx = "jmx"
         case vantage = "vantage"
         case roles = "roles"
         case home = "home"

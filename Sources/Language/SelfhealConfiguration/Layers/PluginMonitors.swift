@@ -42,9 +42,11 @@ struct PluginMonitors {
                         )
                     }
                     plugin.section("config") { config, _ in
-                        let brokers = root["cluster"]?["kafka_brokers"]?.sequence?.count ?? 0
+                        let brokers = root["cluster"]?["kafka_brokers"]?.sequence ?? []
                         let isPrometheus = name == Self.prometheusNode
-                        let monitors = isPrometheus ? self.queries(&config, brokers: brokers) : self.attributes(config)
+                        let monitors =
+                            isPrometheus
+                            ? self.queries(&config, brokers: brokers.count) : self.attributes(config, of: brokers)
                         plugins.append((priority, { self.add(monitors, asNode: isPrometheus, to: $0, for: key) }))
                     }
                 }
@@ -97,7 +99,10 @@ struct PluginMonitors {
         }
     }
 
-    private func attributes(_ config: MappingReader) -> [YAMLNode] {
+    private func attributes(_ config: MappingReader, of brokers: [YAMLNode]) -> [YAMLNode] {
+        let hasJolokia = brokers.contains { $0["ports"]?["jolokia"] != nil }
+        let hasJMX = brokers.contains { $0["jmx_port"] != nil || $0["ports"]?["jmx"] != nil }
+        let port: JSON = hasJMX && !hasJolokia ? "jmx" : "jolokia"
         let beans = config.texts("jmx_metrics") ?? []
         let names = beans.map { bean in
             let properties = bean.value.split { $0 == ":" || $0 == "," }
@@ -113,7 +118,7 @@ struct PluginMonitors {
             let attribute: JSON = names[index].hasSuffix("PerSec") ? "OneMinuteRate" : "Value"
             let monitor: JSON = [
                 "name": .string(names[index]), "roles": ["kafka_broker"], "optional": true,
-                "jmx": ["port": "jolokia", "mbean": .string(bean.value), "attribute": attribute],
+                "jmx": ["port": port, "mbean": .string(bean.value), "attribute": attribute],
                 "healthy": .string(conditions.isEmpty ? "result.text != ''" : conditions.joined(separator: " && ")),
             ]
             return YAMLNode(monitor, at: bean.span)
@@ -216,7 +221,7 @@ extension KeyTable {
             ),
             plugin(
                 "custom_jmx_monitoring",
-                "MBeans that become monitors of the brokers, which need a port 'jolokia'.",
+                "MBeans that become monitors of the brokers, which need a 'jmx_port' or a port 'jolokia'.",
                 [
                     Key("jmx_metrics", .texts, required: true, "The names of the MBeans."),
                     Key(

@@ -35,6 +35,7 @@ extension ConfigurationReader {
         let hasPods = ([main] + entries.map(\.inventory)).contains { $0?.nodes.contains { $0.pod != nil } ?? false }
         let kubernetes = root.take("kubernetes").flatMap(self.kubernetes) ?? (hasPods ? .inCluster : nil)
         let endpoints = self.endpoints(&root)
+        let jmx = root.take("jmx").flatMap(self.jmx)
         guard let main else {
             return nil
         }
@@ -48,6 +49,7 @@ extension ConfigurationReader {
             cluster.kafka = cluster.kafka ?? kafka
             cluster.kubernetes = kubernetes
             cluster.endpoints = endpoints
+            cluster.jmx = jmx
             return cluster
         }
     }

@@ -32,7 +32,7 @@ extension ConfigurationReader {
     }
 
     /// Reads `tls: true` or a mapping of TLS settings.
-    private func encryption(_ node: YAMLNode, _ reader: inout MappingReader) -> KafkaAccess.Encryption? {
+    func encryption(_ node: YAMLNode, _ reader: inout MappingReader) -> KafkaAccess.Encryption? {
         guard node.mapping != nil else {
             let word = reader.text(node, "tls")
             if let word, !["true", "false"].contains(word.value) {

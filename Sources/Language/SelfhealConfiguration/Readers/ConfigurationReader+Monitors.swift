@@ -170,16 +170,21 @@ extension ConfigurationReader {
                 continue
             }
             var monitors: [NodeMonitor] = []
+            var advisory: NodeMonitor?
             var hasEntry = own != nil
             var names: [String: SourceSpan] = [:]
             for (number, entry) in entries.enumerated() where entry.isFor(node) {
                 guard let monitor = self.monitor(entry, of: node, in: inventory, settings, isOwn: own != nil) else {
                     continue
                 }
-                hasEntry = true
                 if own == nil {
                     isUsed[number] = true
                 }
+                if case .word(let word) = entry.way, word.isAdvisory(for: node, in: inventory) {
+                    advisory = monitor
+                    continue
+                }
+                hasEntry = true
                 if let first = names.updateValue(entry.name.span, forKey: monitor.name) {
                     self.sink.reportOnce(
                         .duplicateMonitor(monitor.name, node.name.text, at: entry.name.span, first: first)
@@ -193,6 +198,9 @@ extension ConfigurationReader {
                 nodes[index].monitors = monitors
                 nodes[index].monitor = monitors.first?.probe
             }
+            if let advisory {
+                Self.add(advisory: advisory, to: &nodes[index])
+            }
         }
         for index in nodes.indices where nodes[index].has(.kraftController) {
             Self.addQuorumMonitor(to: &nodes[index])
@@ -204,6 +212,17 @@ extension ConfigurationReader {
             }
         }
         return inventory
+    }
+
+    /// Adds an optional monitor to those that decide the node's health, unless its name is taken.
+    private static func add(advisory: NodeMonitor, to node: inout Node) {
+        var (advisory, monitors) = (advisory, node.allMonitors)
+        guard !monitors.contains(where: { $0.title == advisory.name }) else {
+            return
+        }
+        advisory.isOptional = true
+        for index in monitors.indices { monitors[index].name = monitors[index].title }
+        node.monitors = monitors + [advisory]
     }
 
     /// A controller without a leader keeps its port open, so every monitored controller is also asked about its quorum.
@@ -306,10 +325,14 @@ extension MonitorWord {
             let question = HTTPProbeSpec(url: nil, port: "http", path: nil)
             return node.ports["http"].map { _ in NodeMonitor(probe: .http(question)) }
         case .jmx:
-            guard node.ports["jolokia"] != nil, let healthy = CELExpression.parse("result.value > 0.0").0 else {
+            guard let port = ["jolokia", "jmx"].first(where: { node.ports[$0] != nil }),
+                let healthy = CELExpression.parse("result.value > 0.0").0
+            else {
                 return nil
             }
-            let uptime = ["port": "jolokia", "mbean": "java.lang:type=Runtime", "attribute": "Uptime"]
+            var uptime = ["port": port, "mbean": "java.lang:type=Runtime", "attribute": "Uptime"]
+            uptime["protocol"] = port == "jmx" ? "rmi" : nil
+            uptime["if_refused"] = self.isAdvisory(for: node, in: inventory) ? "unknown" : nil
             return Self.monitor(.jmx, uptime, healthy: Expression(healthy, place: Self.nowhere))
         case .kubernetes:
             guard inventory.kubernetes != nil, let pod = node.pod ?? PodName(host: node.host) else {
@@ -317,6 +340,14 @@ extension MonitorWord {
             }
             return Self.monitor(.kubernetes, ["namespace": pod.namespace, "pod": pod.name])
         }
+    }
+
+    /// Whether the monitor reports without affecting the node's health.
+    ///
+    /// Released versions ignored `jmx` on a `jmx_port`. That port may be closed or need a login, which must not restart a
+    /// healthy broker after an upgrade, so the monitor counts only once the configuration has a `jmx` section.
+    func isAdvisory(for node: Node, in inventory: Inventory) -> Bool {
+        self == .jmx && node.ports["jolokia"] == nil && inventory.jmx == nil
     }
 
     private static let nowhere = Place(line: 1, column: 1)
@@ -338,8 +369,7 @@ extension MonitorWord {
         case .kafka: "it needs KRaft controllers, or nodes with a port 'broker'"
         case .tls: "it needs nodes with a port 'tls': ports: { tls: 9093 }"
         case .http: "it needs nodes with a port 'http': ports: { http: 8080 }"
-        case .jmx:
-            "it needs Jolokia over HTTP: ports: { jolokia: 8778 }; 'jmx_port' uses RMI, which is not supported"
+        case .jmx: "it needs nodes with a port 'jmx' or 'jolokia': jmx_port: 9999"
         case .kubernetes:
             "it needs nodes with a 'pod', or whose host is POD.SERVICE.NAMESPACE.svc"
         }

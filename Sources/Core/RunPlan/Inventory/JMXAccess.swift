@@ -1,0 +1,23 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// The login and TLS settings of the JVMs' own JMX agents.
+package struct JMXAccess: Hashable, Sendable, Codable {
+    package var user: String?
+    /// The password, which is read again for each probe.
+    package var password: SecretSource?
+    /// `nil` if TLS is used only where a JVM asks for it.
+    package var encryption: KafkaAccess.Encryption?
+
+    package init(user: String? = nil, password: SecretSource? = nil, encryption: KafkaAccess.Encryption? = nil) {
+        self.user = user
+        self.password = password
+        self.encryption = encryption
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case user = "user"
+        case password = "password"
+        case encryption = "encryption"
+    }
+}
