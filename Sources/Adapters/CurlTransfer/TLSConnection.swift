@@ -65,6 +65,8 @@ package final class TLSConnection: Sendable {
     }
 
     /// Sends a request and reads until the number of response bytes is in a range.
+    ///
+    /// With a range from zero it waits for the first bytes, and returns none if the peer has closed its side.
     package func exchange(
         _ bytes: [UInt8],
         receiving count: ClosedRange<Int>,
@@ -138,7 +140,7 @@ package final class TLSConnection: Sendable {
             }
         }
         var answer: [UInt8] = []
-        while answer.count < count.lowerBound {
+        while answer.count < max(count.lowerBound, min(1, count.upperBound)) {
             var received = 0
             var code = CURLE_OK
             let room = min(Self.chunkSize, count.upperBound - answer.count)
@@ -147,6 +149,7 @@ package final class TLSConnection: Sendable {
                 filled = code == CURLE_OK ? received : 0
             }
             if code == CURLE_OK {
+                guard count.lowerBound > 0 else { return .success(chunk) }
                 guard received > 0 else { return .failure(self.lost("the peer closed the connection")) }
                 answer += chunk
             } else if let error = self.wait(code, POLLIN, for: handle, by: deadline) {

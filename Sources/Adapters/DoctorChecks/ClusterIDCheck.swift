@@ -24,18 +24,18 @@ package enum ClusterIDCheck {
         guard !probes.isEmpty else {
             return nil
         }
-        let findings = await withTaskGroup(of: Finding?.self) { group in
+        let answers = await withTaskGroup(of: ZooKeeperAnswers.ClusterID?.self) { group in
             for probe in probes {
-                group.addTask { self.finding(for: await probe.ask([.clusterID], using: prober).clusterID, inventory) }
+                group.addTask { await probe.ask([.clusterID], using: prober).clusterID }
             }
-            return await group.reduce(into: [Finding]()) { if let finding = $1 { $0.append(finding) } }
+            return await group.reduce(into: [ZooKeeperAnswers.ClusterID?]()) { $0.append($1) }
         }
-        return findings.max { $0.grade < $1.grade }
-            ?? Finding(
-                "zookeeper",
-                .unknown,
-                "the cluster id was not checked, because it could not be read from any member"
-            )
+        if let worst = answers.compactMap({ self.finding(for: $0, inventory) }).max(by: { $0.grade < $1.grade }) {
+            return worst
+        }
+        let errors = answers.compactMap { if case .failed(let error) = $0 { error.description } else { nil } }
+        let detail = "the cluster id was not checked, because it could not be read from any member"
+        return Finding("zookeeper", .unknown, detail + (errors.min().map { " (\($0))" } ?? ""))
     }
 
     private static func finding(for answer: ZooKeeperAnswers.ClusterID?, _ inventory: Inventory) -> Finding? {

@@ -20,8 +20,12 @@ package enum CredentialCheck {
             findings += self.findings(for: "kubernetes", kubernetes.token, [kubernetes.authorities])
         }
         if let kafka = inventory.kafka {
-            let files = [kafka.encryption?.authorities, kafka.encryption?.certificate, kafka.encryption?.key]
+            var files = [kafka.encryption?.authorities, kafka.encryption?.certificate, kafka.encryption?.key]
+            if case .endpoint(_, _, let authorities) = kafka.login?.token { files.append(authorities) }
             findings += self.findings(for: "kafka", kafka.login?.password, files, mustBePrivate: true)
+        }
+        if let tls = inventory.zookeeperEncryption {
+            findings += self.findings(for: "zookeeper", nil, [tls.authorities, tls.certificate, tls.key])
         }
         return findings
     }

@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CurlTransfer
 package import ProbeZooKeeper
+import Probes
 package import RunPlan
 package import RunVocabulary
 
@@ -18,6 +20,17 @@ extension ZooKeeperProbe {
             chroot: inventory.zookeeperChroot ?? "",
             timeout: timeout.duration
         )
+        self.dial = inventory.zookeeperEncryption.map(Self.dial)
+    }
+
+    static func dial(with encryption: KafkaAccess.Encryption) -> ZooKeeperDial {
+        { address, port, timeout, prober throws(SocketFailure) in
+            do throws(TransferError) {
+                return try await EncryptedStream(address, port, encryption, timeout, prober)
+            } catch {
+                throw SocketFailure(outcome: error.outcome(in: .connect), peer: "\(WebURL.bracketed(address)):\(port)")
+            }
+        }
     }
 
     /// The probes for the voters that could follow this node; none if the node cannot lead.

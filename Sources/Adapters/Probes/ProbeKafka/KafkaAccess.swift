@@ -4,22 +4,10 @@
 package import Probes
 package import RunVocabulary
 
-/// A byte stream to a broker, for connections that need more than a plain socket.
-package protocol KafkaStream: Sendable {
-    /// Sends a request and reads an exact number of response bytes.
-    ///
-    /// Calls must not overlap.
-    func exchange(
-        _ bytes: [UInt8],
-        receiving count: Int,
-        timeout: Duration
-    ) async throws(SocketFailure) -> [UInt8]
-}
-
 /// The encryption and authentication that a listener requires.
 package struct KafkaAccess: Sendable {
     /// Opens an encrypted connection.
-    package typealias Dial = @Sendable (KafkaEndpoint, Duration) async throws(KafkaProblem) -> any KafkaStream
+    package typealias Dial = @Sendable (KafkaEndpoint, Duration) async throws(KafkaProblem) -> any ByteStream
 
     /// `nil` for listeners without TLS.
     package var dial: Dial?
@@ -38,11 +26,14 @@ package struct KafkaLogin: Sendable {
         case plain = "PLAIN"
         case scramSHA256 = "SCRAM-SHA-256"
         case scramSHA512 = "SCRAM-SHA-512"
+        case oauthBearer = "OAUTHBEARER"
     }
 
     package var mechanism: Mechanism
     package var user: String
     package var password: Secret<String>
+    /// The source of the token, which takes the place of user and password in OAUTHBEARER.
+    var tokens: (any KafkaTokenSource)?
     /// The keys derived for earlier connections.
     let keys: KafkaKeys
 
@@ -51,5 +42,10 @@ package struct KafkaLogin: Sendable {
         self.user = user
         self.password = password
         self.keys = keys
+    }
+
+    package init(tokens: any KafkaTokenSource) {
+        self.init(.oauthBearer, user: "", password: Secret(""))
+        self.tokens = tokens
     }
 }

@@ -76,7 +76,7 @@ struct KafkaConnection: ~Copyable {
 
     /// `nil` if `stream` is used.
     private var socket: SocketConnection?
-    private let stream: (any KafkaStream)?
+    private let stream: (any ByteStream)?
     private var lastCorrelation: Int32 = 0
     private var versions = ApiVersionsRequest.Reply(error: .none, versions: [:])
     var deadline: ContinuousClock.Instant
@@ -139,7 +139,7 @@ struct KafkaConnection: ~Copyable {
         self.deadline = deadline
     }
 
-    private init(_ stream: any KafkaStream, _ peer: String, _ deadline: ContinuousClock.Instant) {
+    private init(_ stream: any ByteStream, _ peer: String, _ deadline: ContinuousClock.Instant) {
         self.peer = peer
         self.socket = nil
         self.stream = stream

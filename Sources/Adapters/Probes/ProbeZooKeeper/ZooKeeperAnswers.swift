@@ -51,7 +51,7 @@ package struct ZooKeeperAnswers: Hashable, Sendable {
 ///
 /// The disk check needs SSH and is not run here. The caller runs ``DiskStateScript`` and stores the result in
 /// ``ZooKeeperAnswers/disk``.
-package struct ZooKeeperProbe: Hashable, Sendable {
+package struct ZooKeeperProbe: Sendable {
     package var address: String
     package var clientPort: UInt16
     /// `nil` if the AdminServer is switched off; then `zabstate` is not asked.
@@ -60,6 +60,8 @@ package struct ZooKeeperProbe: Hashable, Sendable {
     package var chroot: String
     /// The timeout for each check.
     package var timeout: Duration
+    /// `nil` if the client port speaks plain text.
+    package var dial: ZooKeeperDial?
 
     package init(address: String, clientPort: UInt16, adminPort: UInt16? = nil, chroot: String = "", timeout: Duration)
     {
@@ -97,7 +99,8 @@ package struct ZooKeeperProbe: Hashable, Sendable {
     /// Sends one four-letter word.
     package func sendWord(_ word: FourLetterWord, using prober: SocketProber) async -> FourLetterAnswer {
         let exchange = word.exchange(with: self.address, port: self.clientPort, timeout: self.timeout)
-        return FourLetterAnswer(await prober.exchange(exchange))
+        guard let dial = self.dial else { return FourLetterAnswer(await prober.exchange(exchange)) }
+        return FourLetterAnswer(await exchange.perform(dialing: dial, using: prober))
     }
 
     /// Sends a command to the AdminServer, or returns `nil` if it has no port.
@@ -112,6 +115,7 @@ package struct ZooKeeperProbe: Hashable, Sendable {
             var session = try await ZooKeeperSession.open(
                 address: self.address,
                 port: self.clientPort,
+                dial: self.dial,
                 timeout: self.timeout,
                 using: prober
             )

@@ -66,7 +66,7 @@ package struct ZooKeeperSession: ~Copyable {
     /// The requested session timeout, which the server clamps to its limits.
     private static let sessionTimeoutMilliseconds: Int32 = 10_000
 
-    private var connection: SocketConnection
+    private var connection: ZooKeeperLink
     private let timeout: Duration
     private var lastNumber: Int32 = 0
     private var hasEnded = false
@@ -83,13 +83,14 @@ package struct ZooKeeperSession: ~Copyable {
     package static func open(
         address: String,
         port: UInt16,
+        dial: ZooKeeperDial? = nil,
         timeout: Duration,
         using prober: SocketProber
     ) async throws(ZooKeeperSessionError) -> ZooKeeperSession {
         let deadline = ContinuousClock.now + timeout
-        var connection: SocketConnection
+        var connection: ZooKeeperLink
         do throws(SocketFailure) {
-            connection = try await prober.connect(to: address, port: port, timeout: timeout)
+            connection = try await ZooKeeperLink.open(address, port, dial: dial, timeout, prober)
         } catch {
             throw ZooKeeperSessionError(reason: .connection(error.outcome), peer: error.peer, action: "open a session")
         }
@@ -121,7 +122,7 @@ package struct ZooKeeperSession: ~Copyable {
         return ZooKeeperSession(connection: connection, timeout: timeout, reply: reply)
     }
 
-    private init(connection: consuming SocketConnection, timeout: Duration, reply: ConnectReply) {
+    private init(connection: consuming ZooKeeperLink, timeout: Duration, reply: ConnectReply) {
         self.peer = connection.peer
         self.connection = connection
         self.timeout = timeout
@@ -310,7 +311,7 @@ private enum FrameFailure: Error {
     }
 }
 
-extension SocketConnection {
+extension ZooKeeperLink {
     /// The maximum reply size.
     ///
     /// A server's default limit for one znode is 1 MiB.

@@ -14,6 +14,8 @@ package struct Inventory: Hashable, Sendable, Codable {
     package var clusterID: String
     /// The znode under which Kafka keeps its data, such as `/kafka`; `nil` for the root.
     package var zookeeperChroot: String?
+    /// The TLS settings for ZooKeeper's client port; `nil` if it speaks plain text.
+    package var zookeeperEncryption: KafkaAccess.Encryption?
     /// The nodes, always sorted by name.
     ///
     /// Stored inventories have this order too.
@@ -97,6 +99,7 @@ package struct Inventory: Hashable, Sendable, Codable {
         case clusterName = "clusterName"
         case clusterID = "clusterID"
         case zookeeperChroot = "zookeeperChroot"
+        case zookeeperEncryption = "zookeeperEncryption"
         case nodes = "nodes"
         case services = "services"
         case clusters = "clusters"

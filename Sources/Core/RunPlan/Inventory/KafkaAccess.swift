@@ -30,24 +30,53 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
             case plain = "PLAIN"
             case scramSHA256 = "SCRAM-SHA-256"
             case scramSHA512 = "SCRAM-SHA-512"
+            case oauthBearer = "OAUTHBEARER"
         }
 
         package var mechanism: Mechanism
+        /// The user, or the OAuth client's id; empty if a program supplies the token.
         package var user: String
-        /// The password, which is read again for each probe.
-        package var password: SecretSource
+        /// The password or the OAuth client's secret, which is read again for each probe.
+        ///
+        /// `nil` if a program supplies the token.
+        package var password: SecretSource?
+        /// `nil` unless the mechanism is OAUTHBEARER.
+        package var token: TokenSource?
 
-        package init(_ mechanism: Mechanism, user: String, password: SecretSource) {
+        package init(_ mechanism: Mechanism, user: String, password: SecretSource?, token: TokenSource? = nil) {
             self.mechanism = mechanism
             self.user = user
             self.password = password
+            self.token = token
         }
 
         private enum CodingKeys: String, CodingKey {
             case mechanism = "mechanism"
             case user = "user"
             case password = "password"
+            case token = "token"
         }
+    }
+
+    /// The origin of OAUTHBEARER tokens.
+    package enum TokenSource: Hashable, Sendable, Codable {
+        /// An OAuth token endpoint that accepts client credentials, and the PEM file of the authorities to trust.
+        case endpoint(url: String, scope: String?, authorities: String?)
+        /// A local program that prints a token.
+        case program(words: [String])
+
+        private enum CodingKeys: String, CodingKey {
+            case endpoint = "endpoint"
+            case program = "program"
+        }
+
+        private enum EndpointCodingKeys: String, CodingKey {
+            case url = "url"
+            case scope = "scope"
+            case authorities = "authorities"
+        }
+
+        private enum ProgramCodingKeys: String, CodingKey { case words = "words" }
     }
 
     /// The security settings of the controllers' listeners.

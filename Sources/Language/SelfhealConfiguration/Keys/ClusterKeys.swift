@@ -21,8 +21,14 @@ extension KeyTable {
     )
 
     private static let nodeKeys: [Key] =
-        [Key("zookeeper_chroot", .text, "The path at the end of Kafka's zookeeper.connect, such as /kafka.")]
-        + NodeList.all.map { Key($0.key, .list(.table(.node)), $0.description) }
+        [
+            Key("zookeeper_chroot", .text, "The path at the end of Kafka's zookeeper.connect, such as /kafka."),
+            Key(
+                "zookeeper_tls",
+                .either(.flag, .table(.kafkaTLS)),
+                "Whether the 'port' of the ZooKeeper nodes is their secureClientPort, or the TLS settings for it."
+            ),
+        ] + NodeList.all.map { Key($0.key, .list(.table(.node)), $0.description) }
 
     static let node = KeyTable(
         "node",

@@ -45,13 +45,21 @@ extension KeyTable {
                 required: true,
                 "The SASL mechanism. SCRAM does not send the password."
             ),
-            Key("user", .text, required: true, "The user name."),
+            Key("user", .text, "The user name, for PLAIN and SCRAM."),
             Key(
                 "password",
                 .text,
-                required: true,
-                "${NAME}, ${file:PATH} or ${vault:PATH#KEY}. It is read for each probe."
+                "That user's password: ${NAME}, ${file:PATH} or ${vault:PATH#KEY}. It is read for each probe."
             ),
+            Key("token_url", .text, "For OAUTHBEARER: the OAuth token endpoint, which accepts client credentials."),
+            Key("client_id", .text, "The OAuth client's id."),
+            Key("client_secret", .text, "The OAuth client's secret: ${NAME}, ${file:PATH} or ${vault:PATH#KEY}."),
+            Key("scope", .text, "The OAuth scopes to request, separated by spaces."),
+            Key("ca_file", .path, "A PEM file of the authorities to trust for 'token_url', in place of the system's."),
+            Key("token_command", .command, "For OAUTHBEARER: a program that prints a token, with its arguments."),
+        ],
+        rules: [
+            .exactlyOne([["user", "password"], ["token_url", "client_id", "client_secret"], ["token_command"]])
         ]
     )
 

@@ -67,7 +67,7 @@ struct EnvironmentExpansion {
     ///
     /// Passphrases stay references in every section.
     private static let keptReferences: [String: Set<String>] = [
-        "kubernetes": ["token"], "kafka": ["password"], "endpoints": ["password", "token"],
+        "kubernetes": ["token"], "kafka": ["password", "client_secret"], "endpoints": ["password", "token"],
         "jmx": ["password"],
     ]
 

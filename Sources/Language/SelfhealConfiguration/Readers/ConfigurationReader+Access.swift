@@ -193,7 +193,7 @@ extension ConfigurationReader {
         return commands
     }
 
-    private func command(_ verb: String, _ reader: inout MappingReader) -> [String]? {
+    func command(_ verb: String, _ reader: inout MappingReader) -> [String]? {
         guard let node = reader.take(verb) else {
             return nil
         }

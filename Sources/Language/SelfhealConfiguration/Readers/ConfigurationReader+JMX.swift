@@ -26,7 +26,7 @@ extension ConfigurationReader {
         }
         defer { reader.finish() }
         var access = JMXAccess()
-        access.encryption = reader.take("tls").flatMap { self.encryption($0, &reader) }
+        access.encryption = self.encryption("tls", &reader)
         if node["user"] != nil || node["password"] != nil {
             let help = "add a reference to the password: password: \"${JMX_PASSWORD}\""
             access.user = reader.requiredText("user", because: "add the JMX user, such as user: monitorRole")?.value

@@ -23,24 +23,31 @@ extension ConfigurationReader {
     }
 
     private func listener(_ reader: inout MappingReader) -> KafkaAccess {
-        let encryption = reader.take("tls").flatMap { self.encryption($0, &reader) }
+        let encryption = self.encryption("tls", &reader)
         let login = reader.take("sasl").flatMap(self.login)
-        if let login, login.access.mechanism == .plain, encryption == nil {
-            self.sink.report(.plainPassword(at: login.span))
+        if let login, encryption == nil {
+            switch login.access.mechanism {
+            case .plain: self.sink.report(.plainPassword(at: login.span))
+            case .oauthBearer: self.sink.report(.plainToken(at: login.span))
+            case .scramSHA256, .scramSHA512: break
+            }
         }
         return KafkaAccess(encryption: encryption, login: login?.access)
     }
 
-    /// Reads `tls: true` or a mapping of TLS settings.
-    func encryption(_ node: YAMLNode, _ reader: inout MappingReader) -> KafkaAccess.Encryption? {
+    /// Reads a key that is `true`, `false` or a mapping of TLS settings.
+    func encryption(_ name: String, _ reader: inout MappingReader) -> KafkaAccess.Encryption? {
+        guard let node = reader.take(name) else {
+            return nil
+        }
         guard node.mapping != nil else {
-            let word = reader.text(node, "tls")
+            let word = reader.text(node, name)
             if let word, !["true", "false"].contains(word.value) {
-                reader.refuse(word, for: "tls", known: ["true", "false"])
+                reader.refuse(word, for: name, known: ["true", "false"])
             }
             return word?.value == "true" ? KafkaAccess.Encryption() : nil
         }
-        guard var inner = MappingReader(node, what: "'tls'", keys: .kafkaTLS, sink: self.sink) else {
+        guard var inner = MappingReader(node, what: "'\(name)'", keys: .kafkaTLS, sink: self.sink) else {
             return nil
         }
         defer { inner.finish() }
@@ -66,6 +73,10 @@ extension ConfigurationReader {
         let mechanism = reader.require("mechanism", because: "use one of \(words)").flatMap {
             reader.word($0, "mechanism", KafkaAccess.Login.Mechanism.self)
         }
+        if let mechanism, mechanism.value == .oauthBearer {
+            return self.bearerLogin(&reader).map { ($0, mechanism.span) }
+        }
+        self.refuse(Self.tokenKeys, without: "'mechanism: OAUTHBEARER'", &reader)
         let user = reader.requiredText("user", because: "add the SASL user, such as user: selfheal")
         let help = "add a reference to the password: password: \"${KAFKA_PASSWORD}\""
         let password = reader.requiredText("password", because: help).flatMap { self.secretSource($0, "a password") }

@@ -66,6 +66,7 @@ extension ConfigurationReader {
     ) -> Inventory {
         let id = reader.text("id")
         let chroot = self.zookeeperChroot(&reader)
+        let encryption = self.encryption("zookeeper_tls", &reader)
         var placed: [PlacedNode] = []
         for list in NodeList.all {
             let elements = (reader.elements(list.key, "a list of nodes") ?? []).flatMap {
@@ -94,6 +95,7 @@ extension ConfigurationReader {
             services: []
         )
         inventory.zookeeperChroot = chroot
+        inventory.zookeeperEncryption = encryption
         return inventory
     }
 

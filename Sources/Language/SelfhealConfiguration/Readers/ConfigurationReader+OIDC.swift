@@ -37,7 +37,12 @@ extension ConfigurationReader {
     }
 
     private static func isIssuer(_ text: String) -> Bool {
-        guard let url = WebURL(text), !url.hasUserInfo, !text.contains(where: "?#".contains) else {
+        !text.contains(where: "?#".contains) && Self.isConfidential(text)
+    }
+
+    /// Whether a secret can be sent to the URL: it uses TLS or is on this machine, and has no credentials of its own.
+    static func isConfidential(_ text: String) -> Bool {
+        guard let url = WebURL(text), !url.hasUserInfo else {
             return false
         }
         let address = IPAddress(url.host)?.description ?? ""

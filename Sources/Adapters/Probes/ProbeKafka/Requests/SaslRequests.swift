@@ -56,7 +56,7 @@ struct SaslAuthenticateRequest: KafkaRequest {
 }
 
 extension KafkaConnection {
-    private static var action: String { "log in" }
+    static var loginAction: String { "log in" }
 
     /// Authenticates, which must happen before any other request.
     mutating func logIn(_ login: KafkaLogin) async throws(KafkaProblem) {
@@ -65,7 +65,7 @@ extension KafkaConnection {
             let known = greeting.mechanisms.prefix(10).map { String($0.prefix(40)) }.joined(separator: ", ")
             throw self.problem(
                 .login("\(greeting.error): the listener supports \(known.isEmpty ? "no mechanism" : known)"),
-                Self.action
+                Self.loginAction
             )
         }
         switch login.mechanism {
@@ -73,6 +73,7 @@ extension KafkaConnection {
             _ = try await self.prove(Array("\0\(login.user)\0\(login.password.reveal())".utf8))
         case .scramSHA256: try await self.converse(.sha256, login)
         case .scramSHA512: try await self.converse(.sha512, login)
+        case .oauthBearer: if let tokens = login.tokens { try await self.presentToken(from: tokens) }
         }
     }
 
@@ -90,13 +91,13 @@ extension KafkaConnection {
         do throws(ScramExchange.ParseError) {
             proof = try dialogue.proof(for: challenge)
         } catch {
-            throw self.problem(.login(error.message), Self.action)
+            throw self.problem(.login(error.message), Self.loginAction)
         }
         let end = try await self.prove(proof)
         do throws(ScramExchange.ParseError) {
             try dialogue.check(end)
         } catch {
-            throw self.problem(.login(error.message), Self.action)
+            throw self.problem(.login(error.message), Self.loginAction)
         }
     }
 
@@ -105,7 +106,7 @@ extension KafkaConnection {
         guard answer.error == .none else {
             // The broker's message is untrusted free text.
             let words = (answer.message ?? "").filter { !$0.isNewline }.prefix(200)
-            throw self.problem(.login("\(answer.error)\(words.isEmpty ? "" : ": \(words)")"), Self.action)
+            throw self.problem(.login("\(answer.error)\(words.isEmpty ? "" : ": \(words)")"), Self.loginAction)
         }
         return answer.bytes
     }

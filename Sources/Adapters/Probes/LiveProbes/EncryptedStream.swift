@@ -1,0 +1,66 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import Probes
+import RunPlan
+
+/// A byte stream over TLS, to a broker or a ZooKeeper server.
+struct EncryptedStream: ByteStream {
+    private let connection: TLSConnection
+    private let peer: String
+
+    /// Connects, and verifies the server's certificate.
+    init(
+        _ address: String,
+        _ port: UInt16,
+        _ encryption: KafkaAccess.Encryption,
+        _ timeout: Duration,
+        _ prober: SocketProber
+    ) async throws(TransferError) {
+        let deadline = ContinuousClock.now + timeout
+        let handshake = TLSHandshake(
+            address: address,
+            port: port,
+            timeout: timeout,
+            trustedAuthorities: encryption.authorities
+        )
+        let identity = encryption.certificate.map { TLSConnection.Identity(certificate: $0, key: encryption.key ?? $0) }
+        do throws(TransferError) {
+            self.connection = try await TLSConnection.open(handshake, as: identity)
+        } catch {
+            throw await prober.confirming(error, at: address, port: port, by: deadline)
+        }
+        self.peer = "\(WebURL.bracketed(address)):\(port)"
+    }
+
+    func exchange(_ bytes: [UInt8], receiving count: Int, timeout: Duration) async throws(SocketFailure) -> [UInt8] {
+        do throws(TransferError) {
+            return try await self.connection.exchange(bytes, receiving: count, timeout: timeout)
+        } catch {
+            throw SocketFailure(outcome: error.outcome(in: .reply), peer: self.peer)
+        }
+    }
+
+    func exchange(_ bytes: [UInt8], receivingUpTo limit: Int, timeout: Duration) async throws(SocketFailure) -> [UInt8] {
+        do throws(TransferError) {
+            return try await self.connection.exchange(bytes, receiving: 0...limit, timeout: timeout)
+        } catch {
+            throw SocketFailure(outcome: error.outcome(in: .reply), peer: self.peer)
+        }
+    }
+}
+
+extension TransferError {
+    /// Converts the error to the equivalent socket outcome.
+    func outcome(in phase: SocketReply.Phase) -> SocketReply.Outcome {
+        switch self.code {
+        case .refused: .refused
+        case .timedOut: .timedOut(phase: phase)
+        case .nameNotFound: .nameNotFound
+        case .connectionLost: .endedEarly
+        case .cancelled: .cancelled
+        default: .unreachable(self.message)
+        }
+    }
+}

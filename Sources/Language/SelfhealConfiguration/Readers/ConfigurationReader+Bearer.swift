@@ -1,0 +1,82 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+import RunPlan
+import RunbookSource
+import RunbookYAML
+
+/// Reads the keys of `kafka.sasl` for the mechanism OAUTHBEARER.
+extension ConfigurationReader {
+    private static let endpointKeys = ["token_url", "client_id", "client_secret", "scope", "ca_file"]
+    static let tokenKeys = Self.endpointKeys + ["token_command"]
+
+    func bearerLogin(_ reader: inout MappingReader) -> KafkaAccess.Login? {
+        self.refuse(["user", "password"], without: "the mechanism PLAIN or SCRAM", &reader)
+        return reader.pair("token_command") == nil ? self.endpointLogin(&reader) : self.programLogin(&reader)
+    }
+
+    /// Reports the keys that belong to another kind of login.
+    func refuse(_ keys: [String], without needed: String, _ reader: inout MappingReader) {
+        for pair in reader.claim(keys) {
+            self.sink.report(.lacking(needed, for: Spanned(pair.key.text, at: pair.key.span), help: "remove this key"))
+        }
+    }
+
+    private func programLogin(_ reader: inout MappingReader) -> KafkaAccess.Login? {
+        for pair in reader.claim(Self.endpointKeys) {
+            self.sink.report(.secondTokenSource(pair.key.text, at: pair.key.span))
+        }
+        guard var words = self.command("token_command", &reader), let program = words.first else {
+            return nil
+        }
+        if program.contains("/"), let span = reader.take("token_command")?.span {
+            words[0] = self.directories.resolve(Spanned(program, at: span))
+        }
+        return KafkaAccess.Login(.oauthBearer, user: "", password: nil, token: .program(words: words))
+    }
+
+    private func endpointLogin(_ reader: inout MappingReader) -> KafkaAccess.Login? {
+        let url = reader.requiredText("token_url", because: "add the OAuth token endpoint, or 'token_command: [PROGRAM]'")
+        if let url, !Self.isConfidential(url.value) {
+            self.sink.report(.badTokenURL(at: url.span))
+        }
+        let client = reader.requiredText("client_id", because: "add the OAuth client's id")
+        let help = "add a reference to the client's secret: client_secret: \"${KAFKA_CLIENT_SECRET}\""
+        let secret = reader.requiredText("client_secret", because: help).flatMap { self.secretSource($0, "a client secret") }
+        let scope = reader.text("scope")?.value
+        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
+        guard let url, let client, let secret else {
+            return nil
+        }
+        let source = KafkaAccess.TokenSource.endpoint(url: url.value, scope: scope, authorities: authorities)
+        return KafkaAccess.Login(.oauthBearer, user: client.value, password: secret, token: source)
+    }
+}
+
+extension Diagnostic {
+    fileprivate static func badTokenURL(at span: SourceSpan) -> Self {
+        self.error(
+            680,
+            "'token_url' must be an https:// URL without a user or password",
+            at: span,
+            help: "the client's secret is sent there, so http:// is accepted only for this machine"
+        )
+    }
+
+    fileprivate static func secondTokenSource(_ key: String, at span: SourceSpan) -> Self {
+        self.error(
+            680,
+            "'\(key)' cannot be used with 'token_command'",
+            at: span,
+            help: "take the token either from 'token_url' or from 'token_command'"
+        )
+    }
+
+    static func plainToken(at span: SourceSpan) -> Self {
+        var diagnostic = Self.plainPassword(at: span)
+        diagnostic.message = "the token is sent to the brokers unencrypted"
+        diagnostic.help = "add 'tls: true' if the listener supports it"
+        return diagnostic
+    }
+}
