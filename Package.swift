@@ -136,11 +136,15 @@ let package = Package(
             "Language/RunbookEditor",
             ["CELExpressions", "KeyTables", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
         ),
-        module("Language/InventoryImport", ["RunbookSource", "RunbookYAML", "SelfhealConfiguration"]),
+        module(
+            "Language/InventoryImport",
+            ["KafkaSurvey", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration"]
+        ),
         module("Language/LanguageServer", ["RunVocabulary", "RunbookEditor", "RunbookLanguage", "RunbookSource"]),
 
         // Core: the plan and the state machines that make every decision. Pure.
         module("Core/Failover", ["RunVocabulary"]),
+        module("Core/KafkaSurvey", ["RunPlan", "RunVocabulary"]),
         module("Core/Outbox", ["RunVocabulary"]),
         module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
         module("Core/Escalations", ["RunCore", "RunPlan", "RunVocabulary"]),
@@ -340,7 +344,8 @@ let package = Package(
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Failover", "HTTPRequests", "HostCommands",
                 "JMXWire",
-                "KubernetesAPI", "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore",
+                "KafkaSurvey", "KubernetesAPI", "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper",
+                "Probes", "RunCore",
                 "RunExecutor",
                 "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO",
             ]
@@ -375,7 +380,7 @@ let package = Package(
                 "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
                 "ControlService", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations",
                 "ExternalSources", "Failover", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport",
-                "KeyTables",
+                "KafkaSurvey", "KeyTables",
                 "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging",
                 "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes",
                 "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports",
@@ -455,7 +460,8 @@ let package = Package(
             "AdapterTests",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
-                "HostCommands", "LabBrokers", "LiveProbes", "Probes", "RunCore", "RunPlan", "RunPorts", "RunStorage",
+                "HostCommands", "LabBrokers", "LiveProbes", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore",
+                "RunPlan", "RunPorts", "RunStorage",
                 "RunVocabulary", "SQLiteStorage", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
             ]
         ),
@@ -525,7 +531,10 @@ let package = Package(
         tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
         tests(
             "InventoryImportTests",
-            ["InventoryImport", "RunPlan", "RunbookSource", "RunbookYAML", "SelfhealConfiguration"]
+            [
+                "InventoryImport", "KafkaSurvey", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SelfhealConfiguration",
+            ]
         ),
         tests("WebTests", ["CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "TestSupport", "selfheal"]),
         tests("IntegrationTests", ["LabBrokers", "SSHClient", "TestSupport", "selfheal"]),

@@ -33,6 +33,11 @@ import Testing
         def frame(s): return exactly(s, struct.unpack(">i", exactly(s, 4))[0])
         def send(s, data): s.sendall(struct.pack(">i", len(data)) + data)
         def prove(state, said):
+            if wish["mechanism"] == "OAUTHBEARER":
+                # As in Kafka, a refusal is a challenge, which the client acknowledges.
+                if said == b"\x01": return False, b""
+                if said == ("n,,\x01auth=Bearer %s\x01\x01" % wish["password"]).encode(): return True, b""
+                return None, b'{"status":"invalid_token","token":"%s"}' % said[16:-2]
             if name is None:
                 return said == ("\0%s\0%s" % (wish["user"], wish["password"])).encode(), b""
             if "first" not in state:
@@ -271,5 +276,41 @@ import Testing
         let login = RunPlan.KafkaAccess.Login(.plain, user: "a", password: .variable("NOBODY_HAS_SET_THIS"))
         let missing = try #require(try await Self.healthCheck(BrokerOptions(), .init(login: login)).first)
         #expect(missing.problemText.contains("NOBODY_HAS_SET_THIS"), "\(missing)")
+    }
+
+    @Test func `one token from an OAuth endpoint serves all brokers and probes`() async throws {
+        var wish = BrokerOptions()
+        (wish.mechanism, wish.password) = ("OAUTHBEARER", "the.right.token")
+        let endpoint = try TokenEndpoint { _ in ("200 OK", #"{"access_token":"the.right.token","expires_in":3600}"#) }
+        defer { endpoint.stop() }
+        try await Self.withPassword("s3cr:t+") { secret in
+            let source = RunPlan.KafkaAccess.TokenSource.endpoint(
+                url: endpoint.url,
+                scope: "kafka read",
+                authorities: nil
+            )
+            let login = RunPlan.KafkaAccess.Login(.oauthBearer, user: "self heal", password: secret, token: source)
+            for _ in 1...2 {
+                for facts in try await Self.healthCheck(wish, .init(login: login)) {
+                    #expect(facts["serving"] == .bool(true) && facts["under_replicated"] == .int(1), "\(facts)")
+                }
+            }
+        }
+        let credentials = Data("self%20heal:s3cr%3At%2B".utf8).base64EncodedString()
+        #expect(endpoint.requests == ["Basic \(credentials) grant_type=client_credentials&scope=kafka%20read"])
+    }
+
+    @Test func `a refused token is reported in the broker's words, without the token`() async throws {
+        var wish = BrokerOptions()
+        (wish.mechanism, wish.password) = ("OAUTHBEARER", "the.right.token")
+        let source = RunPlan.KafkaAccess.TokenSource.program(words: ["echo", "a.wrong.token"])
+        let login = RunPlan.KafkaAccess.Login(.oauthBearer, user: "", password: nil, token: source)
+        for facts in try await Self.healthCheck(wish, .init(login: login)) {
+            #expect(facts["serving"] == nil, "\(facts)")
+            #expect(
+                facts.problemText.hasSuffix(#"refused the token: {"status":"invalid_token","token":"<secret>"}"#),
+                "\(facts)"
+            )
+        }
     }
 }

@@ -145,9 +145,12 @@ package struct KafkaResponses: Sendable {
             answer.add(text: isMe ? nil : "Unexpected broker id")
             answer.add(resource.kind)
             answer.add(text: resource.name)
-            answer.add(list: resource.kind == 2 ? [self.scene.minInSync[resource.name] ?? 1] : []) { answer, least in
-                answer.add(text: "min.insync.replicas")
-                answer.add(text: "\(least)")
+            let own = isMe ? self.scene.serverSettings[self.id] ?? [:] : [:]
+            let values =
+                resource.kind == 2 ? ["min.insync.replicas": "\(self.scene.minInSync[resource.name] ?? 1)"] : own
+            answer.add(list: values.sorted { $0.key < $1.key }) { answer, setting in
+                answer.add(text: setting.key)
+                answer.add(text: setting.value)
                 answer.add(UInt8(0), UInt8(5), UInt8(0))
                 if version >= 1 {
                     answer.add(list: ["a"]) { answer, name in

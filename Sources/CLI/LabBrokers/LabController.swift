@@ -8,8 +8,8 @@ internal import Synchronization
 ///
 /// Its port is open with and without a leader. Only the leader answers DescribeQuorum, and a follower does not forward the request.
 package final class LabController: Sendable {
-    /// ApiVersions, DescribeQuorum and DescribeCluster; a controller does not offer Metadata.
-    private static let offered: [Int16: ClosedRange<Int16>] = [18: 0...4, 55: 0...2, 60: 0...1]
+    /// ApiVersions, DescribeConfigs, DescribeQuorum and DescribeCluster; a controller does not offer Metadata.
+    private static let offered: [Int16: ClosedRange<Int16>] = [18: 0...4, 32: 1...4, 55: 0...2, 60: 0...1]
 
     private let setting: StandInSetting
     private let membership: Int32

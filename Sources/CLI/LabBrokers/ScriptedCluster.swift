@@ -42,6 +42,8 @@ package struct ScriptedCluster: Hashable, Sendable {
     package var voters: [(id: Int32, behind: Int64)]?
     package var topics: [String: [Partition]] = [:]
     package var minInSync: [String: Int] = [:]
+    /// The settings that each broker or controller reports as its own.
+    package var serverSettings: [Int32: [String: String]] = [:]
     /// The coordinator and committed offsets of each group.
     package var groups: [String: (coordinator: Int32, commits: [String: [Int32: Int64]])] = [:]
     /// The groups that have no members.

@@ -22,6 +22,21 @@ extension StandInSetting {
         }
     }
 
+    /// The settings that a real server would have in its properties file.
+    private var properties: [String: String] {
+        var values = ["log.dirs": self.logDirectories.joined(separator: ",")]
+        values["metadata.log.dir"] = self.metadataDirectory
+        if self.isKRaft {
+            let voters = self.voters.sorted { $0.key < $1.key }.map { "\($0.key)@\($0.value.host):\($0.value.port)" }
+            values["controller.quorum.voters"] = voters.joined(separator: ",")
+            values["controller.listener.names"] = "CONTROLLER"
+        } else {
+            values["zookeeper.connect"] = self.zooKeepers.map { "\($0.host):\($0.port)" }.joined(separator: ",")
+            values["zookeeper.session.timeout.ms"] = "\(Int(self.timing.session / .milliseconds(1)))"
+        }
+        return values
+    }
+
     /// The answers that follow from the published metadata.
     ///
     /// A replica is in sync if its broker is registered and its log directory is online, and the first such replica leads.
@@ -29,6 +44,7 @@ extension StandInSetting {
         let view = self.hall.view
         var scene = ScriptedCluster(alive: view.brokers.keys.sorted(), controller: view.controller)
         scene.clusterID = self.clusterID
+        scene.serverSettings[self.id] = self.properties
         if self.isKRaft {
             let running = self.hall.running(voters: self.voters.keys)
             scene.controller = self.hall.leader(of: self.voters.keys) ?? -1

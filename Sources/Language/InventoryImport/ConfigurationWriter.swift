@@ -18,7 +18,7 @@ package struct ConfigurationWriter {
         }
     }
 
-    private typealias Fields = [(key: String, value: String?)]
+    private typealias Fields = FlowYAML.Fields
 
     private let inventory: ImportedInventory
     private let fallback: Fallback?
@@ -71,31 +71,34 @@ package struct ConfigurationWriter {
 
     private mutating func writeCluster() {
         self.lines.append("cluster:")
-        self.write([("id", self.inventory.clusterID.map(Self.scalar))], indent: 2)
+        self.write([("id", self.inventory.clusterID.map(FlowYAML.scalar))], indent: 2)
         for list in ImportedNode.List.allCases {
             let nodes = self.inventory.nodes.filter { $0.list == list }
             self.lines += nodes.isEmpty ? [] : ["  \(list.rawValue):"]
             for node in nodes {
-                self.lines.append("    - name: \(Self.scalar(node.name))")
+                self.lines.append("    - name: \(FlowYAML.scalar(node.name))")
                 self.write(self.fields(of: node), indent: 6)
             }
         }
     }
 
     private func fields(of node: ImportedNode) -> Fields {
-        let labels: Fields = node.labels.sorted { $0.key < $1.key }.map { (Self.scalar($0.key), Self.scalar($0.value)) }
+        let labels: Fields = node.labels.sorted { $0.key < $1.key }.map {
+            (FlowYAML.scalar($0.key), FlowYAML.scalar($0.value))
+        }
         let route: Fields = [
-            ("become", node.become.map(Self.scalar)), ("jump", Self.list(node.jumps.compactMap { self.jumpNames[$0] })),
+            ("become", node.become.map(FlowYAML.scalar)),
+            ("jump", FlowYAML.list(node.jumps.compactMap { self.jumpNames[$0] })),
         ]
         return [
-            ("host", Self.scalar(node.host)),
+            ("host", FlowYAML.scalar(node.host)),
             ("port", node.port.map { String($0) }),
             ("id", node.id.map { String($0) }),
-            ("datacenter", node.datacenter.map(Self.scalar)),
-            ("rack", node.rack.map(Self.scalar)),
-            ("roles", Self.list(node.roles)),
-            ("labels", Self.mapping(labels)),
-            ("ssh", Self.mapping(self.fields(of: node.login) + route)),
+            ("datacenter", node.datacenter.map(FlowYAML.scalar)),
+            ("rack", node.rack.map(FlowYAML.scalar)),
+            ("roles", FlowYAML.list(node.roles)),
+            ("labels", FlowYAML.mapping(labels)),
+            ("ssh", FlowYAML.mapping(self.fields(of: node.login) + route)),
         ]
     }
 
@@ -104,9 +107,9 @@ package struct ConfigurationWriter {
         let user = login.user ?? self.fallback?.user
         let file = login.identityFile ?? self.fallback?.identityFile
         return [
-            ("user", user == self.shared.user ? nil : user.map(Self.scalar)),
+            ("user", user == self.shared.user ? nil : user.map(FlowYAML.scalar)),
             ("port", login.port.map { String($0) }),
-            ("identity_file", file == self.shared.identityFile ? nil : file.map(Self.scalar)),
+            ("identity_file", file == self.shared.identityFile ? nil : file.map(FlowYAML.scalar)),
         ]
     }
 
@@ -115,45 +118,17 @@ package struct ConfigurationWriter {
             return
         }
         self.lines += ["", "ssh:"]
-        self.write([("user", Self.scalar(user)), ("identity_file", Self.scalar(file))], indent: 2)
+        self.write([("user", FlowYAML.scalar(user)), ("identity_file", FlowYAML.scalar(file))], indent: 2)
         self.lines.append("  known_hosts: known_hosts  # filled by 'selfheal inventory scan-keys'")
         self.lines += self.jumpHosts.isEmpty ? [] : ["  jump_hosts:"]
         for jump in self.jumpHosts {
-            let address: Fields = [("address", Self.scalar(jump.address))]
-            let name = Self.scalar(self.jumpNames[jump] ?? "")
-            self.write([(name, Self.mapping(address + self.fields(of: jump.login)))], indent: 4)
+            let address: Fields = [("address", FlowYAML.scalar(jump.address))]
+            let name = FlowYAML.scalar(self.jumpNames[jump] ?? "")
+            self.write([(name, FlowYAML.mapping(address + self.fields(of: jump.login)))], indent: 4)
         }
     }
 
     private mutating func write(_ fields: Fields, indent: Int) {
-        self.lines += Self.entries(fields).map { String(repeating: " ", count: indent) + $0 }
-    }
-
-    private static func entries(_ fields: Fields) -> [String] {
-        fields.compactMap { field in field.value.map { "\(field.key): \($0)" } }
-    }
-
-    private static func mapping(_ fields: Fields) -> String? {
-        let entries = self.entries(fields)
-        return entries.isEmpty ? nil : "{ \(entries.joined(separator: ", ")) }"
-    }
-
-    private static func list(_ texts: [String]) -> String? {
-        texts.isEmpty ? nil : "[\(texts.map(self.scalar).joined(separator: ", "))]"
-    }
-
-    /// Quotes text that YAML or the configuration would read as something else.
-    private static func scalar(_ text: String) -> String {
-        let words = ["null", "true", "false", "yes", "no", "on", "off", "y", "n"]
-        if text.first?.isLetter == true, text.isPlain(allowing: "._-/"), !words.contains(text.lowercased()) {
-            return text
-        }
-        let escaped = text.replacing("${", with: "$${").unicodeScalars.map { scalar in
-            guard scalar.value < 0x20 || (0x7F...0x9F).contains(scalar.value) else {
-                return scalar == "\"" || scalar == "\\" ? "\\\(scalar)" : String(scalar)
-            }
-            return (scalar.value < 0x10 ? "\\x0" : "\\x") + String(scalar.value, radix: 16)
-        }
-        return "\"\(escaped.joined())\""
+        self.lines += FlowYAML.entries(fields).map { String(repeating: " ", count: indent) + $0 }
     }
 }

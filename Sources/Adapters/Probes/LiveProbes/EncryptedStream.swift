@@ -42,7 +42,8 @@ struct EncryptedStream: ByteStream {
         }
     }
 
-    func exchange(_ bytes: [UInt8], receivingUpTo limit: Int, timeout: Duration) async throws(SocketFailure) -> [UInt8] {
+    func exchange(_ bytes: [UInt8], receivingUpTo limit: Int, timeout: Duration) async throws(SocketFailure) -> [UInt8]
+    {
         do throws(TransferError) {
             return try await self.connection.exchange(bytes, receiving: 0...limit, timeout: timeout)
         } catch {

@@ -31,7 +31,11 @@ struct ZooKeeperLink: ~Copyable {
     }
 
     /// Sends a request and reads an exact number of response bytes.
-    mutating func exchange(_ bytes: [UInt8], receiving count: Int, timeout: Duration) async throws(SocketFailure) -> [UInt8] {
+    mutating func exchange(
+        _ bytes: [UInt8],
+        receiving count: Int,
+        timeout: Duration
+    ) async throws(SocketFailure) -> [UInt8] {
         if let stream = self.stream {
             return try await stream.exchange(bytes, receiving: count, timeout: timeout)
         }

@@ -37,13 +37,18 @@ extension ConfigurationReader {
     }
 
     private func endpointLogin(_ reader: inout MappingReader) -> KafkaAccess.Login? {
-        let url = reader.requiredText("token_url", because: "add the OAuth token endpoint, or 'token_command: [PROGRAM]'")
-        if let url, !Self.isConfidential(url.value) {
+        let url = reader.requiredText(
+            "token_url",
+            because: "add the OAuth token endpoint, or 'token_command: [PROGRAM]'"
+        )
+        if let url, WebURL(url.value)?.isConfidential != true {
             self.sink.report(.badTokenURL(at: url.span))
         }
         let client = reader.requiredText("client_id", because: "add the OAuth client's id")
         let help = "add a reference to the client's secret: client_secret: \"${KAFKA_CLIENT_SECRET}\""
-        let secret = reader.requiredText("client_secret", because: help).flatMap { self.secretSource($0, "a client secret") }
+        let secret = reader.requiredText("client_secret", because: help).flatMap {
+            self.secretSource($0, "a client secret")
+        }
         let scope = reader.text("scope")?.value
         let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
         guard let url, let client, let secret else {

@@ -37,16 +37,7 @@ extension ConfigurationReader {
     }
 
     private static func isIssuer(_ text: String) -> Bool {
-        !text.contains(where: "?#".contains) && Self.isConfidential(text)
-    }
-
-    /// Whether a secret can be sent to the URL: it uses TLS or is on this machine, and has no credentials of its own.
-    static func isConfidential(_ text: String) -> Bool {
-        guard let url = WebURL(text), !url.hasUserInfo else {
-            return false
-        }
-        let address = IPAddress(url.host)?.description ?? ""
-        return url.isEncrypted || url.hasHost("localhost") || address == "::1" || address.hasPrefix("127.")
+        !text.contains(where: "?#".contains) && WebURL(text)?.isConfidential == true
     }
 
     /// Reads a key that identifies a person, and reports a value that an earlier person has.

@@ -81,7 +81,8 @@ struct BearerTokens: KafkaTokenSource {
             (outcome, usableFor) = (.failure(error), Self.pause)
         }
         let entry = Entry.answered(outcome, at: .now, until: .now + usableFor)
-        guard case .requested(let waiters) = Self.entries.withLock({ $0.updateValue(entry, forKey: self.request) }) else {
+        guard case .requested(let waiters) = Self.entries.withLock({ $0.updateValue(entry, forKey: self.request) })
+        else {
             return
         }
         for waiter in waiters {

@@ -24,8 +24,9 @@ struct IssuedToken: Sendable {
     /// `now` is in seconds since 1970, for comparison with the `exp` claim of a JWT.
     init(_ text: String, from origin: String, now: Int64) throws(KafkaTokenFailure) {
         let words = text.split(whereSeparator: \.isWhitespace)
-        let response = words.first?.hasPrefix("{") == true ? (try? JSON(parsing: text)) ?? JSON.null : nil
-        let found = response.map { $0["access_token"]?.stringValue } ?? (words.count == 1 ? String(words[0]) : nil)
+        let response = try? JSON(parsing: text)
+        let bare = words.count == 1 ? String(words[0]) : nil
+        let found = words.first?.hasPrefix("{") == true ? response?["access_token"]?.stringValue : bare
         guard let found, !found.isEmpty, found.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
             throw KafkaTokenFailure("\(origin) returned neither a token nor JSON with a valid 'access_token'")
         }

@@ -27,6 +27,8 @@ struct DescribeQuorumRequest: KafkaRequest {
         var voters: [Voter]
         /// The brokers that fetch metadata from the leader.
         var observers: [Voter] = []
+        /// The voters' listeners, which versions before 2 lack.
+        var listeners: [VoterListener] = []
     }
 
     func write(to writer: inout KafkaWriter, version: Int16) {
@@ -51,7 +53,7 @@ struct DescribeQuorumRequest: KafkaRequest {
             }
             try reader.skipTags()
         }
-        if version >= 2 { try Self.skipNodes(of: &reader) }
+        if version >= 2 { reply.listeners = try Self.listeners(from: &reader) }
         try reader.skipTags()
         return reply
     }
@@ -94,18 +96,19 @@ struct DescribeQuorumRequest: KafkaRequest {
         }
     }
 
-    /// Skips the list of node ids and their listener addresses.
-    private static func skipNodes(of reader: inout KafkaReader) throws(KafkaWireError) {
+    private static func listeners(from reader: inout KafkaReader) throws(KafkaWireError) -> [VoterListener] {
+        var listeners: [VoterListener] = []
         for _ in 0..<(try reader.readCount(ofAtLeast: 6) ?? 0) {
-            _ = try reader.readInt32()
+            let id = try reader.readInt32()
             for _ in 0..<(try reader.readCount(ofAtLeast: 5) ?? 0) {
-                try reader.skipString()
-                try reader.skipString()
-                try reader.skip(2)
+                let (name, host) = (try reader.readString(), try reader.readString())
+                let endpoint = KafkaEndpoint(address: host, port: UInt16(bitPattern: try reader.readInt16()))
+                listeners.append(VoterListener(node: id, name: name, endpoint: endpoint))
                 try reader.skipTags()
             }
             try reader.skipTags()
         }
+        return listeners
     }
 }
 

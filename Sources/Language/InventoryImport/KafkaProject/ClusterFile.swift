@@ -1,0 +1,74 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KafkaSurvey
+import RunPlan
+import RunVocabulary
+
+/// The file with the nodes of a surveyed cluster, their monitors, and the runbooks that fit them.
+struct ClusterFile {
+    /// The most brokers in the setting `bootstrap`.
+    private static let bootstrapLimit = 5
+
+    let survey: ClusterSurvey
+    let nodes: SurveyedNodes
+
+    var text: String {
+        let head = [
+            "# Written by 'selfheal init --kafka': \(self.nodes.summary).",
+            "# Put your own values into \(KafkaProject.sitePath), which overrides this file. You can then replace it when the cluster changes.",
+        ]
+        let monitors = [KafkaMonitors.section] + (self.nodes.has(.other) ? [KafkaMonitors.connectors] : [])
+        let sections = [
+            head + KafkaProject.comment("Could not be read:", self.nodes.gaps), self.cluster, monitors, self.watch,
+            self.values,
+        ]
+        return sections.map { $0.joined(separator: "\n") + "\n" }.joined(separator: "\n")
+    }
+
+    private var cluster: [String] {
+        let chroot = self.survey.isKRaft ? nil : self.survey.settings?.zooKeeper?.chroot
+        let fields: FlowYAML.Fields = [
+            ("id", self.survey.clusterID.map(FlowYAML.scalar)), ("zookeeper_chroot", chroot.map(FlowYAML.scalar)),
+        ]
+        var lines = ["cluster:"] + FlowYAML.entries(fields).map { "  \($0)" }
+        for list in ImportedNode.List.allCases {
+            lines += self.nodes.entries[list].map { ["  \(list.rawValue):"] + $0.map { "    - \($0)" } } ?? []
+        }
+        return lines
+    }
+
+    private var watch: [String] {
+        let (hasMembers, hasControllers) = (self.nodes.has(.zookeeper), self.nodes.has(.controllers))
+        let watched: [(name: String, fits: Bool)] = [
+            ("restart_service", true), ("cascade_failure", true), ("zookeeper_quorum_loss", hasMembers),
+            ("kraft_quorum_loss", hasControllers), ("under_replicated_partitions", true), ("broker_disk_full", true),
+            ("consumer_lag", true), ("replace_broker_disk", true), ("recover_offline_partitions", true),
+            ("restore_preferred_leaders", true), ("clear_reassignment", true), ("abort_hanging_transaction", true),
+            ("restart_connect_tasks", self.nodes.has(.other)),
+        ]
+        let manual: [(name: String, fits: Bool)] = [
+            ("rolling_restart_kafka", true), ("rolling_restart_zookeeper", hasMembers),
+            ("rolling_restart_controllers", hasControllers), ("drain_broker", true),
+        ]
+        let entries = { (runbooks: [(name: String, fits: Bool)]) in
+            runbooks.filter(\.fits).map { "    - builtin:\($0.name)" }
+        }
+        return ["watch:", "  # Each of these asks for an approval before it starts.", "  runbooks:"] + entries(watched)
+            + ["  # Only an operator starts these.", "  manual:"] + entries(manual)
+    }
+
+    private var values: [String] {
+        let servers = self.survey.brokers.prefix(Self.bootstrapLimit).map {
+            "\(WebURL.bracketed($0.address.host)):\($0.address.port)"
+        }
+        let session = self.survey.isKRaft ? nil : self.survey.settings?.zooKeeperSessionTimeout
+        let fields: FlowYAML.Fields = [
+            ("one_runbook_per_incident", "true"), ("bootstrap", FlowYAML.scalar(servers.joined(separator: ","))),
+            ("zookeeper_session_timeout", session.map { "\($0)" }),
+        ]
+        let folder = self.survey.sharedMetadataDirectory.map(FlowYAML.scalar)
+        return ["settings:"] + FlowYAML.entries(fields).map { "  \($0)" }
+            + (folder.map { ["defaults:", "  kraft_quorum_loss: { metadata_folder: \($0) }"] } ?? [])
+    }
+}

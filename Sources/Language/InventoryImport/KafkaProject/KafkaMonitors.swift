@@ -1,0 +1,72 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// The monitors that `init --kafka` writes, whose symptoms start the built-in Kafka runbooks.
+enum KafkaMonitors {
+    /// The section `monitoring`, with the monitors of the brokers.
+    static let section = #"""
+        monitoring:
+          # These monitors report symptoms to the triggers of the runbooks. They do not decide whether a node is up.
+          monitors:
+            - name: partitions
+              roles: [kafka_broker]
+              kafka: { ask: [replication, process, throttles, transactions] }
+              interval: 20s
+              timeout: 15s
+              symptoms:
+                starting: "!result.answered && !result.exited"
+                unregistered: "!result.registered"
+                lagging_follower: result.lagging_replicas > result.offline_replicas
+                offline_directory: result.offline_replicas > 0
+                offline_partitions: result.offline > 0
+                displaced_leaders: result.displaced_leaders > 0
+                reassigning: result.reassigning > 0
+                stalled_reassignment: result.stalled_moves > 0
+                throttled: result.throttled
+                hanging_transaction: size(result.hanging_transactions) > 0
+            - name: consumers
+              roles: [kafka_broker]
+              kafka: { ask: [lag] }
+              interval: 30s
+              timeout: 20s
+              symptoms:
+                lagging_group: "result.lag_seconds > 600 ? result.lag_group : ''"
+            - name: disk
+              roles: [kafka_broker]
+              ssh:
+                command:
+                  - sh
+                  - -c
+                  - |
+                    set -f; IFS=,; most=0; empty=false
+                    for directory in $1; do
+                      table=$(df -P -- "$directory") && ls -- "$directory" >/dev/null || exit 2
+                      used=$(echo "$table" | awk 'NR == 2 { print $5 + 0 }')
+                      [ "$used" -le "$most" ] || most=$used
+                      [ -e "$directory/meta.properties" ] || empty=true
+                    done
+                    printf 'used=%s\nempty=%s\n' "$most" "$empty"
+                  - disk-state
+                  - $${{ target.labels.log_dirs }}
+              outputs: { used: { type: int }, empty: { type: bool } }
+              interval: 20s
+              timeout: 15s
+              symptoms:
+                disk_full: result.outputs.used >= 90
+                empty_disk: result.outputs.empty
+        """#
+
+    /// A further entry of that section, for a project with Connect workers.
+    static let connectors = #"""
+            - name: connectors
+              roles: [kafka_connect]
+              http: { port: main, path: "/connectors?expand=status" }
+              max_output: 4MiB
+              interval: 20s
+              timeout: 15s
+              symptoms:
+                failed_task: >-
+                  result.json.exists(c, result.json[c].status.connector.state == 'FAILED'
+                  || result.json[c].status.tasks.exists(t, t.state == 'FAILED'))
+        """#
+}

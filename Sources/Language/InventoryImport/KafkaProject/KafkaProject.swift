@@ -1,0 +1,51 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import KafkaSurvey
+package import RunVocabulary
+import RunbookSource
+import RunbookYAML
+import SelfhealConfiguration
+
+/// The project that `selfheal init --kafka` writes.
+///
+/// One file describes the cluster, and can be replaced when that changes. The other has the values of the site.
+package struct KafkaProject: Sendable {
+    package static let sitePath = "selfheal.yaml"
+    package static let clusterPath = "kafka.yaml"
+
+    /// The files by their paths within the project.
+    package let files: [(path: String, text: String)]
+    /// The mode and the numbers of nodes.
+    package let summary: String
+    /// The values that the user must supply or confirm.
+    package let tasks: [String]
+    /// The values that the cluster did not tell, each with the reason.
+    package let gaps: [String]
+
+    /// Fails if the cluster's answers do not make a valid configuration.
+    ///
+    /// `user` is the caller's login, which becomes the first approver.
+    package init(_ survey: ClusterSurvey, connectWorkers: [HostAndPort], user: String?) throws(ImportFailure) {
+        let nodes = SurveyedNodes(survey, connectWorkers: connectWorkers)
+        let cluster = ClusterFile(survey: survey, nodes: nodes).text
+        let site = SiteFile(survey: survey, nodes: nodes, user: user)
+        let document = YAMLDocument.parse(SourceFile(path: Self.clusterPath, text: cluster), features: .configuration)
+        let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: ".")
+        if let error = loaded.diagnostics.first(where: { $0.severity == .error }) {
+            throw ImportFailure(
+                "the result is not a valid configuration: \(error.message.printable)",
+                at: SourceLine(path: Self.clusterPath)
+            )
+        }
+        self.files = [(Self.sitePath, site.text), (Self.clusterPath, cluster)]
+        self.summary = nodes.summary
+        self.tasks = site.tasks
+        self.gaps = nodes.gaps
+    }
+
+    /// Returns a list under a heading as comment lines, or nothing if it is empty.
+    static func comment(_ heading: String, _ items: [String]) -> [String] {
+        items.isEmpty ? [] : ["#", "# \(heading)"] + items.map { "# - \($0)" }
+    }
+}

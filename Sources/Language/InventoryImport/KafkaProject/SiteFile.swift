@@ -1,0 +1,175 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KafkaSurvey
+import RunPlan
+import SelfhealConfiguration
+
+/// The file with the values that a cluster cannot tell.
+///
+/// A watched runbook is refused without SSH access, service commands and approvers, so the file has guesses for them.
+struct SiteFile {
+    private static let controllerUnit = "kafka-controller"
+
+    let survey: ClusterSurvey
+    let nodes: SurveyedNodes
+    let user: String?
+
+    private var isSecured: Bool { self.survey.access.encryption != nil || self.survey.access.login != nil }
+
+    /// The values that the user must supply or confirm, most urgent first.
+    var tasks: [String] {
+        let members = self.nodes.membersWithoutData
+        let needsLogin =
+            self.survey.settings?.controllerProtocol?.hasPrefix("SASL") == true && self.survey.access.login == nil
+        let tasks: [(isOpen: Bool, text: String)] = [
+            (true, "ssh: the user and the private key with which Selfheal logs in to the nodes"),
+            (true, "host keys: run 'selfheal inventory scan-keys', and compare the fingerprints"),
+            (true, "services: the systemd units, or the commands that start and stop the servers"),
+            (true, "people: the approvers; some steps need two, with the roles sre and kafka_owner"),
+            (true, "notifications: a channel 'oncall' that reaches people, such as Slack or PagerDuty"),
+            (true, "settings.kafka_bin: the directory of Kafka's tools on the brokers"),
+            (
+                self.survey.isKRaft,
+                "settings.server_config: the brokers' properties file, with which an empty disk is formatted"
+            ),
+            (
+                self.isSecured,
+                "settings.command_config: a client properties file on the brokers, with which Kafka's tools log in"
+            ),
+            (needsLogin, "kafka.controllers.sasl: the login for the controllers' listener"),
+            (
+                self.survey.zooKeeperEncryption != nil,
+                "cluster.zookeeper_tls: the authority and the client certificate for ZooKeeper"
+            ),
+            (!members.isEmpty, "data_dir of \(members.joined(separator: ", ")): the directory with ZooKeeper's 'myid'"),
+            (
+                self.nodes.has(.controllers) && self.survey.sharedMetadataDirectory == nil,
+                "defaults.kraft_quorum_loss.metadata_folder: the controllers' metadata.log.dir"
+            ),
+            (
+                true,
+                "consumers: a node with the role 'consumer' and the label 'group' for each one that may be restarted"
+            ),
+            (
+                true,
+                "a reserve in each log directory, to delete when the disk is full: fallocate -l 20G DIRECTORY/selfheal-reserve"
+            ),
+        ]
+        return tasks.filter(\.isOpen).map(\.text)
+    }
+
+    var text: String {
+        let head =
+            ["# The values of your site. Those marked 'guess' were not read from the cluster."]
+            + KafkaProject.comment("Still to supply:", self.tasks) + [
+                "#", "# Then run 'selfheal doctor', and start 'selfheal serve'.",
+            ]
+        let sections = [
+            head, ["include: [\(KafkaProject.clusterPath)]"], self.cluster, self.kafka, Self.ssh, self.services,
+            self.people,
+            Self.notifications, self.settings,
+        ]
+        return sections.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") + "\n" }.joined(separator: "\n")
+    }
+
+    // MARK: Guesses
+
+    private var cluster: [String] {
+        var lines = ["cluster:", "  name: kafka  # in messages"]
+        lines += self.survey.zooKeeperEncryption.map { ["  zookeeper_tls: \(Self.text(of: $0))  # guess"] } ?? []
+        // A combined node has only the service 'kafka', so this one must not be defined for all nodes.
+        if self.nodes.has(.controllers), self.survey.hasCombinedNodes {
+            lines +=
+                ["  kraft_controllers:"]
+                + self.survey.dedicatedControllers.map {
+                    "    controller\($0.id): { services: { kafka_controller: { systemctl: \(Self.controllerUnit) } } }  # guess"
+                }
+        }
+        if !self.nodes.membersWithoutData.isEmpty {
+            lines +=
+                ["  # zookeeper_nodes:"]
+                + self.nodes.membersWithoutData.map { "  #   \($0): { data_dir: /var/lib/zookeeper }" }
+        }
+        return lines + [
+            "  # nodes:",
+            "  #   - { name: billing1, host: billing1.example.com, roles: [consumer], labels: { group: billing } }",
+        ]
+    }
+
+    private static let ssh = [
+        "ssh:", "  user: selfheal  # guess", "  identity_file: id_ed25519  # guess",
+        "  known_hosts: known_hosts  # filled by 'selfheal inventory scan-keys'",
+        "  require_host_principals: true  # a host certificate must name its host",
+    ]
+
+    private var services: [String] {
+        let units: [(service: String, unit: String, isUsed: Bool)] = [
+            ("kafka", "kafka", true),
+            ("kafka_controller", Self.controllerUnit, self.nodes.has(.controllers) && !self.survey.hasCombinedNodes),
+            ("zookeeper", "zookeeper", self.nodes.has(.zookeeper)), ("consumer", "consumer", true),
+        ]
+        return ["services:"] + units.filter(\.isUsed).map { "  \($0.service): { systemctl: \($0.unit) }  # guess" }
+    }
+
+    private var people: [String] {
+        let login = self.user.flatMap { Characters.isName($0) ? "unix_user: \(FlowYAML.scalar($0)), " : nil } ?? ""
+        return [
+            "people:", "  - { name: you, \(login)roles: [sre, kafka_owner] }  # guess",
+            "  - { name: colleague, roles: [sre, kafka_owner] }  # guess; cannot approve without a 'unix_user'",
+        ]
+    }
+
+    private static let notifications = [
+        "notifications:", "  channels:",
+        "    oncall: { kind: console }  # guess; only writes to the daemon's standard error", "",
+        "watch:", "  channels: [oncall]", "  ask: { from: [\"role:sre\"] }  # the approvers of a runbook's start",
+    ]
+
+    private var settings: [String] {
+        ["settings:", "  kafka_bin: /opt/kafka/bin  # guess"]
+            + (self.survey.isKRaft ? ["  server_config: /opt/kafka/config/server.properties  # guess"] : [])
+            + (self.isSecured ? ["  command_config: /opt/kafka/config/admin.properties  # guess"] : [])
+    }
+
+    // MARK: Secured listeners
+
+    private var kafka: [String] {
+        let access = self.survey.access
+        let controllers = access.controllers.map { FlowYAML.mapping(Self.fields($0.encryption, $0.login)) ?? "{}" }
+        let entries = FlowYAML.entries(Self.fields(access.encryption, access.login) + [("controllers", controllers)])
+        return entries.isEmpty ? [] : ["kafka:"] + entries.map { "  \($0)" }
+    }
+
+    private static func fields(_ encryption: KafkaAccess.Encryption?, _ login: KafkaAccess.Login?) -> FlowYAML.Fields {
+        [("tls", encryption.map { Self.text(of: $0) }), ("sasl", login.flatMap { Self.text(of: $0) })]
+    }
+
+    private static func text(of encryption: KafkaAccess.Encryption) -> String {
+        let files = [
+            ("ca_file", encryption.authorities), ("certificate", encryption.certificate), ("key", encryption.key),
+        ]
+        return FlowYAML.mapping(files.map { ($0.0, $0.1.map(FlowYAML.scalar)) }) ?? "true"
+    }
+
+    private static func text(of login: KafkaAccess.Login) -> String? {
+        let reference: String? =
+            switch login.password {
+            case .variable(let name): FlowYAML.quoted("${\(name)}")
+            case .file(let path): FlowYAML.quoted("${file:\(path)}")
+            case .external, nil: nil
+            }
+        let fields: FlowYAML.Fields =
+            switch login.token {
+            case nil: [("user", FlowYAML.scalar(login.user)), ("password", reference)]
+            case .program(let words): [("token_command", FlowYAML.list(words))]
+            case .endpoint(let url, let scope, let authorities):
+                [
+                    ("token_url", FlowYAML.scalar(url)), ("client_id", FlowYAML.scalar(login.user)),
+                    ("client_secret", reference),
+                    ("scope", scope.map(FlowYAML.scalar)), ("ca_file", authorities.map(FlowYAML.scalar)),
+                ]
+            }
+        return FlowYAML.mapping([("mechanism", login.mechanism.rawValue)] + fields)
+    }
+}
