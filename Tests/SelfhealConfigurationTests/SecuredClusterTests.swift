@@ -38,15 +38,15 @@ struct SecuredClusterTests {
     }
 
     @Test(arguments: [
-        ("\(Self.client), token_url: 'http://idp/t'", UInt16(680)),
+        ("\(Self.client), token_url: 'http://idp/t'", 680),
         ("\(Self.client), token_url: 'https://a@idp/t'", 680),
         ("mechanism: OAUTHBEARER, token_command: [t], token_url: 'https://idp/t'", 680),
         ("mechanism: OAUTHBEARER, token_command: [t], user: me", 584),
         (#"mechanism: PLAIN, user: me, password: "${SECRET}", scope: kafka"#, 584),
     ])
-    func `an unsafe URL and keys of another login are refused`(sasl: String, code: UInt16) {
+    func `an unsafe URL and keys of another login are refused`(sasl: String, code: Int) {
         let loaded = Self.load(sasl: sasl)
-        #expect(loaded.inventory == nil && loaded.codes == [code])
+        #expect(loaded.inventory == nil && loaded.codes == [UInt16(code)])
     }
 
     @Test func `zookeeper_tls takes the keys of kafka's tls`() {
