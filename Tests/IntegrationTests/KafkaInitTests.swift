@@ -103,7 +103,7 @@ extension IntegrationTests {
             let (site, cluster) = (try self.text("selfheal.yaml"), try self.text("kafka.yaml"))
             for part in [
                 "zookeeper_chroot: \"/kafka\"", "port: \(members[0].port), id: 5, data_dir: \"/zk\" }",
-                "labels: { log_dirs: \"/a,/b\" }",
+                "id: 1, rack: r1, labels: { log_dirs: \"/a,/b\" }",
                 "port: \(worker.port), roles: [kafka_connect]", "builtin:zookeeper_quorum_loss",
                 "builtin:restart_connect_tasks",
             ] {

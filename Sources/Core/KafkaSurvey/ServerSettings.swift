@@ -8,7 +8,7 @@ package import RunVocabulary
 package struct ServerSettings: Hashable, Sendable {
     /// The settings to request; none of them is a secret.
     package static let keys = [
-        "broker.rack", "log.dirs", "log.dir", "metadata.log.dir", "controller.quorum.voters",
+        "log.dirs", "log.dir", "metadata.log.dir", "controller.quorum.voters",
         "controller.listener.names",
         "listener.security.protocol.map", "zookeeper.connect", "zookeeper.session.timeout.ms",
         "zookeeper.ssl.client.enable",
@@ -20,8 +20,6 @@ package struct ServerSettings: Hashable, Sendable {
     package init(_ values: [String: String]) {
         self.values = values.filter { !$0.value.isEmpty }
     }
-
-    package var rack: String? { self.values["broker.rack"] }
 
     package var logDirectories: [String] {
         Self.list(self.values["log.dirs"] ?? self.values["log.dir"])

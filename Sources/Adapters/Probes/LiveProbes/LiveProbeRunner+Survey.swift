@@ -36,7 +36,7 @@ extension LiveProbeRunner {
             else {
                 throw BootstrapReply.Failure(description: "broker \(broker.id) advertises an invalid address")
             }
-            brokers.append(ClusterSurvey.Server(id: Int(broker.id), address: address))
+            brokers.append(ClusterSurvey.Server(id: Int(broker.id), address: address, rack: roster.racks[broker.id]))
         }
         var survey = ClusterSurvey(
             clusterID: roster.clusterID,
@@ -84,7 +84,6 @@ extension LiveProbeRunner {
                 using: self.prober
             )
             server.settings = ServerSettings(values)
-            server.rack = server.rack ?? server.settings?.rack
         } catch {
             server.problem = "\(error)"
         }

@@ -15,6 +15,7 @@ package struct BrokerRoster: Sendable {
     package var clusterID: String?
     package var isKRaft: Bool
     package var alive: [KafkaBroker]
+    package var racks: [Int32: String]
     /// The brokers that hold replicas and are not alive.
     package var absent: [Int32]
 }
@@ -34,6 +35,7 @@ extension KafkaProbe {
             clusterID: reply.clusterID,
             isKRaft: connection.hasControllerQuorum,
             alive: reply.brokers,
+            racks: reply.racks,
             absent: offline.subtracting(reply.brokers.map(\.id)).sorted()
         )
     }
