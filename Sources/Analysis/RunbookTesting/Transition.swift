@@ -182,7 +182,9 @@ extension PlanState {
         let inDoubt = self.routes.inDoubt.map { [(Transition.Exit(Outcome.inDoubt), $0)] } ?? []
         switch self.action {
         case .probe(let action): return [succeeded] + (action.targets.mayBeRefused ? [refused] : [])
-        case .wait(let action): return [succeeded, timedOut] + (action.targets.mayBeRefused ? [refused] : [])
+        case .wait(let action):
+            return [succeeded, timedOut] + (action.abortIf == nil ? [] : [failed])
+                + (action.targets.mayBeRefused ? [refused] : [])
         case .run(let action):
             let mayRefuse = self.require != nil || action.targets.mayBeRefused
             return [succeeded, failed, timedOut] + (mayRefuse ? [refused] : []) + inDoubt

@@ -39,7 +39,7 @@ package struct RunMachine: Hashable, Sendable {
         self.context.work = self.context.work ?? CopyOnWriteBox(WorkLog(after: nil))
     }
 
-    /// Creates the machine of a dry run, which is driven with ``rehearse(_:)``.
+    /// Creates the machine of a dry run, which is driven with ``handleDryRun(_:)``.
     package init(dryRunOf binding: RunBinding) {
         self.init(binding: binding)
         self.context.dryRun = CopyOnWriteBox(DryRunState())

@@ -5,6 +5,7 @@ import CELExpressions
 package import RunPlan
 package import RunbookLanguage
 package import RunbookSource
+import RunbookYAML
 
 /// A monitor's probe and condition, checked like those of a runbook.
 ///
@@ -12,6 +13,7 @@ package import RunbookSource
 package struct CheckedMonitor: Sendable {
     package let probe: ProbeSpecification
     package let healthy: Expression?
+    package let symptoms: [Symptom]?
     package let outputs: [StepOutput]?
     package let maxOutput: Int?
 
@@ -41,14 +43,33 @@ package struct CheckedMonitor: Sendable {
         }
         let result = types.adding(["result": syntax.probe.result.adding(syntax.outputs).type])
         let healthy = syntax.healthy.flatMap { compiler.expression($0, expecting: .bool, in: result) }
+        let symptoms = syntax.symptoms.compactMap { name, value -> Symptom? in
+            guard let (expression, type) = compiler.typedExpression(value, in: result) else {
+                return nil
+            }
+            switch type {
+            case .bool, .string, .dyn, .error: break
+            default:
+                let help = "write a condition, or a text that is empty while the symptom is absent"
+                compiler.report(.badValue(name.value, "of type \(type)", at: value.span, help: help))
+            }
+            return Symptom(name: name.value, value: expression)
+        }
+        if let healthy = syntax.healthy, !symptoms.isEmpty {
+            let help = "a monitor reports either health or symptoms; write two monitors"
+            compiler.report(.keyWithoutEffect("healthy", verb: "symptoms", at: healthy.span, help: help))
+        }
         guard let probe, syntax.healthy == nil || healthy != nil, !compiler.diagnostics.hasErrors else {
             return (nil, compiler.diagnostics)
         }
         let unasked =
-            syntax.healthy.map { ProbeFieldRules.check($0, of: kind, among: compiler.environment.steps) } ?? []
+            ([syntax.healthy].compactMap { $0 } + syntax.symptoms.map(\.value)).flatMap {
+                ProbeFieldRules.check($0, of: kind, among: compiler.environment.steps)
+            }
         let monitor = CheckedMonitor(
             probe: probe,
             healthy: healthy,
+            symptoms: symptoms.isEmpty ? nil : symptoms,
             outputs: outputs,
             maxOutput: syntax.maxOutput?.value
         )

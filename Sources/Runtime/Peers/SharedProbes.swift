@@ -112,7 +112,7 @@ package final class SharedProbes: Sendable {
             state.roster.adopt(view, rules)
             state.replicationFactor = max(1, configuration.highAvailability.replicationFactor)
             state.disputes = state.disputes.filter { node, monitors in
-                clusters.contains { $0[node].map { monitors.isSubset(of: $0.allMonitors.map(\.name)) } ?? false }
+                clusters.contains { $0[node].map { monitors.isSubset(of: $0.scheduledMonitors.map(\.name)) } ?? false }
             }
         }
     }

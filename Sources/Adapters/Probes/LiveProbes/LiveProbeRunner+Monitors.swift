@@ -35,7 +35,8 @@ extension LiveProbeRunner {
         in inventory: Inventory,
         within time: Milliseconds? = nil
     ) async -> ProbeReport {
-        guard let node = inventory[target], let monitor = node.allMonitors.first(where: { $0.name == name }) else {
+        guard let node = inventory[target], let monitor = node.scheduledMonitors.first(where: { $0.name == name })
+        else {
             return ProbeReport(target: target, facts: ["problem": .string("\(target) no longer has this monitor")])
         }
         let facts = await self.healthCheck(at: node, by: monitor, in: inventory, within: time)
@@ -65,6 +66,9 @@ extension LiveProbeRunner {
                 )
             }
         let judged = self.judge(facts, by: monitor, about: node, asking: question)
+        guard monitor.symptoms == nil else {
+            return judged
+        }
         let seen = await self.addingVantageResults(judged, of: node, asking: question, in: inventory, timeout)
         return await self.addingWitnesses(seen, of: node, asking: question, in: inventory, timeout)
     }

@@ -241,10 +241,10 @@ extension PlanState {
         var all = [self.when, self.require].compactMap { $0 }
         switch self.action {
         case .choose(let action): all += action.branches.map(\.when)
-        case .wait(let action): all.append(action.until)
-        case .run(let action): all += action.verify.map { [$0.expect] } ?? []
+        case .wait(let action): all += action.conditions
+        case .run(let action): all += action.verify?.conditions ?? []
         case .set(let values): all += values.map(\.value)
-        case .request(let action): all += action.verify.map { [$0.expect] } ?? []
+        case .request(let action): all += action.verify?.conditions ?? []
         case .probe, .approve, .confirm, .notify, .parallel, .forEach, .call, .pause, .finish: break
         }
         return all

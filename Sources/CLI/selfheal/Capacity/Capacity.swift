@@ -86,7 +86,7 @@ struct Capacity: ParsableCommand {
     private func workload(of configuration: SelfhealConfiguration) -> CapacityEstimate.Workload {
         let nodes = configuration.spanningInventory.nodes
         var workload = CapacityEstimate.Workload(nodes: nodes.count)
-        for monitor in nodes.flatMap(\.allMonitors) {
+        for monitor in nodes.flatMap(\.scheduledMonitors) {
             workload.probeRates[monitor.probe.method, default: 0] += Self.rate(
                 every: monitor.every ?? configuration.watch.every
             )

@@ -194,11 +194,11 @@ struct ProbeCommand: AsyncParsableCommand {
     ) async -> [ProbeReport] {
         var reports: [ProbeReport] = []
         for node in nodes {
-            if inventory[node]?.allMonitors.isEmpty == true {
+            if inventory[node]?.scheduledMonitors.isEmpty == true {
                 let problem = "\(node) has no monitor; give it a 'port', or add one under 'monitoring: { monitors: … }'"
                 reports.append(ProbeReport(target: node, facts: ["problem": .string(problem)]))
             }
-            for monitor in inventory[node]?.allMonitors ?? [] {
+            for monitor in inventory[node]?.scheduledMonitors ?? [] {
                 var report = await runner.healthCheck(at: node, by: monitor.name, in: inventory)
                 report.facts["monitor"] = .string(monitor.title)
                 reports.append(report)

@@ -33,7 +33,7 @@ struct WatchedRunbookChecks {
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
             secrets: self.configuration.secrets
         )
-        let findings = await self.monitors(runner) + self.users(runner)
+        let findings = await self.monitors(runner) + self.symptoms(runner) + self.users(runner)
         await transfer.shutdown()
         await client.shutDown()
         await prober.shutdown()
@@ -58,6 +58,29 @@ struct WatchedRunbookChecks {
                 remedy: "run 'selfheal probe monitors \(node)' to see each monitor"
             )
         }
+    }
+
+    /// Finds the monitors that cannot determine a symptom on a node that is reachable.
+    private func symptoms(_ runner: LiveProbeRunner) async -> [Finding] {
+        let inventory = self.configuration.inventory
+        var findings: [Finding] = []
+        for node in inventory.nodes where !self.unreachable.contains(node.name.text) {
+            for monitor in node.symptomMonitors ?? [] {
+                let facts = await runner.healthCheck(at: node.name, by: monitor.name, in: inventory).facts
+                let reasons = (monitor.symptoms ?? []).compactMap { symptom -> String? in
+                    switch facts[symptom.factName] {
+                    case .unknown(let reason): reason
+                    case nil: facts["problem"]?.text ?? "no answer"
+                    default: nil
+                    }
+                }
+                let remedy = "run 'selfheal probe monitors \(node.name)' to see each monitor"
+                findings += reasons.prefix(1).map {
+                    Finding(node.name.text, .wrong, "the monitor '\(monitor.title)': \($0)", remedy: remedy)
+                }
+            }
+        }
+        return findings
     }
 
     private func users(_ runner: LiveProbeRunner) async -> [Finding] {

@@ -17,12 +17,16 @@ struct MonitorResults: Hashable, Sendable {
 
     private var monitors: [NodeName: [NodeMonitor]] = [:]
     private var words: [NodeName: [String: Word]] = [:]
+    private var symptomMonitors: [NodeName: [NodeMonitor]] = [:]
     private var settings: MonitorSettings
 
     init(_ inventory: Inventory, _ settings: MonitorSettings) {
         self.settings = settings
         for node in inventory.nodes where node.allMonitors.count > 1 {
             self.monitors[node.name] = node.allMonitors
+        }
+        for node in inventory.nodes where node.symptomMonitors != nil {
+            self.symptomMonitors[node.name] = node.symptomMonitors
         }
     }
 
@@ -39,6 +43,20 @@ struct MonitorResults: Hashable, Sendable {
     /// The monitors of a node that has several.
     func monitors(of node: NodeName) -> [NodeMonitor] {
         self.monitors[node] ?? []
+    }
+
+    /// Returns the symptoms in a monitor's facts, or `nil` if the monitor reports health.
+    ///
+    /// If the probe could not be sent, they are unknown.
+    func symptoms(in facts: [String: Fact], about node: NodeName, by name: String) -> [String: Fact]? {
+        guard !self.symptomMonitors.isEmpty, let monitor = self.symptomMonitors[node]?.first(where: { $0.name == name })
+        else {
+            return nil
+        }
+        let unknown = Fact.unknown(
+            "the monitor '\(name)' of \(node) has no result: \(facts["problem"]?.text ?? "no answer")"
+        )
+        return Dictionary((monitor.symptoms ?? []).map { ($0.factName, facts[$0.factName] ?? unknown) }) { $1 }
     }
 
     /// Records one monitor's facts and returns the merged facts of all monitors.
@@ -77,6 +95,11 @@ extension MonitorSettings {
     /// Returns the age at which a monitor's result becomes stale.
     func lifetime(of monitor: NodeMonitor) -> Milliseconds {
         self.interval(of: monitor) * 3 + (monitor.timeout ?? self.timeout)
+    }
+
+    /// Returns how long a symptom may be unknown before that is reported, which allows for two failed probes.
+    func lifetime(ofSymptomsIn inventory: Inventory) -> Milliseconds {
+        inventory.nodes.lazy.flatMap { $0.symptomMonitors ?? [] }.map(self.lifetime(of:)).max() ?? .zero
     }
 
     /// Returns the age at which any node's facts become stale: ``staleAfter``, or longer if all monitors of some node

@@ -17,7 +17,8 @@ struct HealthCheck: Hashable, Sendable {
 struct ProbeScheduler: Hashable, Sendable {
     /// A node's index and the numbers of its probes.
     private struct Entry: Hashable, Sendable {
-        let place: Int
+        /// `nil` if the node's health is not monitored.
+        let place: Int?
         var healthChecks: [Int] = []
     }
 
@@ -40,14 +41,14 @@ struct ProbeScheduler: Hashable, Sendable {
         var paces: [Milliseconds: [Int]] = [:]
         var nodes: [NodeName] = []
         var entries: [NodeName: Entry] = [:]
-        for node in inventory.nodes where !node.allMonitors.isEmpty {
-            var entry = Entry(place: nodes.count)
-            for monitor in node.allMonitors {
+        for node in inventory.nodes where !node.scheduledMonitors.isEmpty {
+            var entry = Entry(place: node.allMonitors.isEmpty ? nil : nodes.count)
+            for monitor in node.scheduledMonitors {
                 entry.healthChecks.append(healthChecks.count)
                 paces[settings.interval(of: monitor), default: []].append(healthChecks.count)
                 healthChecks.append(HealthCheck(node: node.name, monitor: monitor.name))
             }
-            nodes.append(node.name)
+            nodes += entry.place == nil ? [] : [node.name]
             entries[node.name] = entry
         }
         self.nodes = nodes
@@ -120,7 +121,7 @@ struct ProbeScheduler: Hashable, Sendable {
 
     /// Records that a probe has finished.
     ///
-    /// - Returns: The node's index in ``nodes``, or `nil` if it is no longer monitored.
+    /// - Returns: The node's index in ``nodes``, or `nil` if its health is not monitored.
     mutating func answered(_ node: NodeName, by monitor: String) -> Int? {
         guard let entry = self.entries[node] else {
             return nil

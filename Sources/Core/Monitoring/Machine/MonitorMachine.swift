@@ -463,6 +463,9 @@ package struct MonitorMachine: Hashable, Sendable {
     private mutating func healthChecked(_ reports: [ProbeReport], by monitor: String) {
         var hasSettledNodes = false
         for report in reports {
+            if self.takeSymptoms(report, by: monitor) {
+                continue
+            }
             // Ignore a node that was removed in the meantime.
             guard let node = report.target, let place = self.schedule.answered(node, by: monitor) else {
                 continue
@@ -470,7 +473,10 @@ package struct MonitorMachine: Hashable, Sendable {
             self.rounds.answered(place, at: self.now)
             let monitors = self.book.monitors(of: node)
             // Ignore a result from a monitor that a configuration change has removed.
-            guard monitors.isEmpty || monitors.contains(where: { $0.name == monitor }) else {
+            guard
+                monitors.isEmpty
+                    ? report.facts[Symptom.marker] == nil : monitors.contains(where: { $0.name == monitor })
+            else {
                 continue
             }
             let facts = self.book.take(report.facts, about: node, by: monitor, at: self.now)
@@ -503,6 +509,19 @@ package struct MonitorMachine: Hashable, Sendable {
             self.runbooks[index].clockReached(at: self.now)
         }
         self.reviewTriggerProblems()
+    }
+
+    /// Passes a report to the triggers if its monitor reports symptoms, and returns whether it does.
+    private mutating func takeSymptoms(_ report: ProbeReport, by monitor: String) -> Bool {
+        guard let node = report.target, let symptoms = self.book.symptoms(in: report.facts, about: node, by: monitor)
+        else {
+            return false
+        }
+        _ = self.schedule.answered(node, by: monitor)
+        for index in self.runbooks.indices {
+            self.runbooks[index].observe(symptoms: symptoms, of: node)
+        }
+        return true
     }
 
     private mutating func hasChanged(_ change: HealthModel.Health, of node: NodeName, _ facts: [String: Fact]) {

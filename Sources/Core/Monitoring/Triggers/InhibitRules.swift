@@ -40,6 +40,12 @@ struct InhibitRules: Hashable, Sendable {
         }
     }
 
+    mutating func see(symptoms: [String: Fact], of node: NodeName) {
+        for index in self.watched.indices {
+            self.watched[index].watch.see(symptomsIn: symptoms, of: node)
+        }
+    }
+
     mutating func clockReached(at moment: Instant) {
         for index in self.watched.indices {
             for change in self.watched[index].watch.evaluate(at: moment) {

@@ -94,7 +94,9 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.company = PeerGroup(of: plan, parameters: parameters, in: inventory)
         self.nodeParameters = NodeParameters(of: plan, in: inventory)
         self.pause = Self.pause(forNodes: self.scope.count)
-        self.minUnknownDuration = staleAfter
+        let readsSymptoms = plan.triggers.contains(where: \.readsSymptoms)
+        self.minUnknownDuration =
+            readsSymptoms ? max(staleAfter, settings.lifetime(ofSymptomsIn: inventory)) : staleAfter
     }
 
     /// Returns the minimum interval between evaluations for a number of nodes.
@@ -238,13 +240,16 @@ package struct WatchedRunbook: Hashable, Sendable {
 
     /// Returns the time at which a condition that is true, but has not fired yet, will fire for a node.
     ///
-    /// The time includes the delay of `unless`. A trigger without `for_each` counts for every node in ``scope``.
+    /// The time includes the delay of `unless`. A trigger without `for_each` counts for every node in ``scope``,
+    /// unless it waits for a symptom.
     func pendingUntil(for node: NodeName) -> Instant? {
         guard self.nextDeadline != nil, self.scope.contains(node) else {
             return nil
         }
         return self.conditions.evaluators.indices.compactMap { index -> Instant? in
-            guard let key = self.conditions.key(index, for: node) else {
+            let trigger = self.conditions.evaluators[index].trigger
+            guard let key = self.conditions.key(index, for: node), trigger.forEach != nil || !trigger.readsSymptoms
+            else {
                 return nil
             }
             if case .holding(_, let until)? = self.states[key]?.finding {
@@ -286,6 +291,17 @@ package struct WatchedRunbook: Hashable, Sendable {
             }
         }
         self.inhibitRules.see(seen, at: moment)
+        self.isBehind = true
+    }
+
+    mutating func observe(symptoms: [String: Fact], of node: NodeName) {
+        guard self.scope.contains(node) else {
+            return
+        }
+        for index in self.conditions.evaluators.indices {
+            self.conditions.evaluators[index].see(symptomsIn: symptoms, of: node)
+        }
+        self.inhibitRules.see(symptoms: symptoms, of: node)
         self.isBehind = true
     }
 

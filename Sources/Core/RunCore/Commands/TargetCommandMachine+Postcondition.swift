@@ -113,6 +113,14 @@ extension TargetCommandMachine {
             proof.last = context.explanation(ofUnknown: verify.expect, because: why)
             proof.isKnown = false
         }
+        // A command that may still run can yet reach its goal.
+        if proof.doubt?.mayStillRun != true, let reason = context.abortReason(verify.abortIf, on: results) {
+            proof.last = reason
+            guard proof.doubt == nil, !proof.isOfEarlierRun else {
+                return self.giveUp(proof, step, &context)
+            }
+            return self.finish(.failed, reason: "done, but it did not work: \(reason)", step, &context)
+        }
         guard !isLastProbe else {
             self.giveUp(proof, step, &context)
             return

@@ -55,6 +55,10 @@ extension NodeMonitor {
         let own = facts["serving"]
         facts["serving"] = nil
         facts["health"] = nil
+        if let symptoms = self.symptoms {
+            facts["serving"] = own
+            return self.adding(symptoms, to: facts, about: node)
+        }
         if facts["answered"] == .bool(false), !question.asks(node) {
             facts["answered"] = nil
         } else if facts["answered"] == .bool(false) || own == .bool(false) {
@@ -73,17 +77,43 @@ extension NodeMonitor {
         return facts
     }
 
+    /// The number of characters that are kept of a symptom's text.
+    private static let symptomLimit = 1_000
+
+    private func adding(_ symptoms: [Symptom], to facts: [String: Fact], about node: Node) -> [String: Fact] {
+        let variables = self.variables(facts, about: node)
+        let errors = if case .string(let text)? = facts["stderr"], !text.isEmpty { "; \(text.prefix(200))" } else { "" }
+        var facts = facts
+        for symptom in symptoms {
+            facts[symptom.factName] =
+                switch self.evaluate(symptom.value.cel, variables) {
+                case .bool(let isPresent): .bool(isPresent)
+                case .string(let text) where text.count <= Self.symptomLimit: .string(text)
+                case let value:
+                    .unknown(
+                        "the symptom '\(symptom.name)' of \(node.name) is unknown: "
+                            + (value.uncertainty.map { "\($0)" } ?? "it is not a boolean or a short text") + errors
+                    )
+                }
+        }
+        let found = symptoms.compactMap { symptom in
+            facts[symptom.factName].flatMap { NodeSymptom(name: symptom.name, fact: $0).text }
+        }
+        facts[Symptom.marker] = .strings(found)
+        return facts
+    }
+
+    private func variables(_ facts: [String: Fact], about node: Node) -> [String: CELValue] {
+        let target = NodeValue.unobserved(node)
+        let result = NodeValue.result(self.probe.descriptor.resultType, of: node.name, target, .facts(facts))
+        return ["result": result.adding(self.outputs, of: StepName(self.title)), "target": target]
+    }
+
     private func weigh(_ facts: inout [String: Fact], about node: Node) {
         guard let healthy = self.healthy else {
             return
         }
-        let target = NodeValue.unobserved(node)
-        let type = self.probe.descriptor.resultType
-        let result = NodeValue.result(type, of: node.name, target, .facts(facts)).adding(
-            self.outputs,
-            of: StepName(self.title)
-        )
-        let variables = ["result": result, "target": target]
+        let variables = self.variables(facts, about: node)
         switch self.evaluate(healthy.cel, variables) {
         case .bool(true): facts["serving"] = .bool(true)
         case .bool(false):

@@ -124,7 +124,8 @@ package struct TriggerEvaluator: Hashable, Sendable {
 
     /// Describes the values that decide the condition of an instance, after a colon; empty if it is unknown.
     package func valuesText(of instance: Instance) -> String {
-        self.view.values(of: self.trigger, instance, in: self.context).map { ": \($0)" } ?? ""
+        let symptoms = self.spans[instance] == nil ? nil : self.view.symptoms(of: self.trigger, instance)
+        return (symptoms ?? self.view.values(of: self.trigger, instance, in: self.context)).map { ": \($0)" } ?? ""
     }
 
     /// Describes the values that make the condition false.
@@ -149,6 +150,11 @@ package struct TriggerEvaluator: Hashable, Sendable {
     package mutating func see(_ node: NodeName, _ facts: [String: Fact], health: Fact?, at moment: Instant) {
         self.context.now = max(self.context.now, moment)
         self.view.see(node, facts, health: health, at: self.context.now, for: self.staleAfter)
+    }
+
+    /// Records the symptoms among the facts of one monitor, without evaluating the condition.
+    package mutating func see(symptomsIn facts: [String: Fact], of node: NodeName) {
+        self.view.see(symptomsIn: facts, of: node)
     }
 
     /// Names the nodes that must not make the condition true or unknown, although they can still make it false.

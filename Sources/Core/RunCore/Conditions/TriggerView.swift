@@ -28,6 +28,8 @@ struct TriggerView: Hashable, Sendable {
         /// The facts named in ``TriggerView/observed``, in the same order.
         var observedFact: [Fact?]
         var problem: Fact?
+        /// The node's symptoms, if the condition reads any.
+        var symptoms: [NodeSymptom]
         /// The node's value for the expression.
         var value: CELValue
         /// Whether the node is in one of the ``TriggerView/selections``.
@@ -74,11 +76,13 @@ struct TriggerView: Hashable, Sendable {
         var selections: [String: [Int]] = [:]
         var snapshots: [Snapshot] = []
         let (fields, observedFact) = (self.fields, [Fact?](repeating: nil, count: self.observed.count))
+        let readsSymptoms = trigger.readsSymptoms
         func add(_ node: Node) {
             if places[node.name] == nil {
                 places[node.name] = snapshots.count
-                let value = NodeValue.value(of: node, fields, seen: nil)
-                snapshots.append(Snapshot(node: node, observedFact: observedFact, value: value))
+                let symptoms = readsSymptoms ? NodeSymptom.unobserved(on: node) : []
+                let value = NodeValue.value(of: node, fields, seen: nil, symptoms: symptoms)
+                snapshots.append(Snapshot(node: node, observedFact: observedFact, symptoms: symptoms, value: value))
             }
         }
         let list = trigger.forEach.map { context.evaluate($0.nodes) }
@@ -135,6 +139,37 @@ struct TriggerView: Hashable, Sendable {
         }
     }
 
+    /// Records the symptoms among the facts of one monitor.
+    mutating func see(symptomsIn facts: [String: Fact], of node: NodeName) {
+        guard let place = self.places[node] else {
+            return
+        }
+        let snapshot = self.snapshots[place]
+        let symptoms = snapshot.symptoms.map {
+            NodeSymptom(name: $0.name, fact: facts[Symptom.factName($0.name)] ?? $0.fact)
+        }
+        guard symptoms != snapshot.symptoms else {
+            return
+        }
+        self.snapshots[place].symptoms = symptoms
+        var known = Dictionary(uniqueKeysWithValues: zip(self.observed, snapshot.observedFact)).compactMapValues { $0 }
+        known["problem"] = snapshot.problem
+        self.take(known, known["health"], at: place)
+    }
+
+    /// Describes the symptoms that the condition names and that the nodes of an instance have.
+    func symptoms(of trigger: PlanTrigger, _ instance: TriggerEvaluator.Instance) -> String? {
+        let snapshots = instance == TriggerEvaluator.whole ? self.snapshots : [self.snapshots[instance - 1]]
+        let lines = snapshots.compactMap { snapshot in
+            let texts = snapshot.symptoms.filter { trigger.condition.text.contains($0.name) }.compactMap(\.text)
+            return texts.isEmpty ? nil : "\(snapshot.node.name) reports \(texts.joined(separator: " and "))"
+        }
+        let more = lines.count > Self.listedNodeLimit ? ["and \(lines.count - Self.listedNodeLimit) more"] : []
+        return lines.isEmpty ? nil : (lines.prefix(Self.listedNodeLimit) + more).joined(separator: ", ")
+    }
+
+    private static let listedNodeLimit = 5
+
     private func hasChanged(_ facts: [String: Fact], _ health: Fact?, at place: Int) -> Bool {
         guard self.snapshots[place].at != nil else {
             return true
@@ -160,7 +195,8 @@ struct TriggerView: Hashable, Sendable {
         self.snapshots[place].value = NodeValue.value(
             of: snapshot.node,
             self.fields,
-            seen: snapshot.at.map { NodeSnapshot(facts: facts, at: $0) }
+            seen: snapshot.at.map { NodeSnapshot(facts: facts, at: $0) },
+            symptoms: snapshot.symptoms
         )
         if snapshot.isListed {
             self.hasChangedForAll = true

@@ -22,9 +22,12 @@ enum NodeValue {
     }
 
     /// Returns a record with only the given fields, computed eagerly for callers that read them often.
-    static func value(of node: Node, _ fields: [String], seen: NodeSnapshot?) -> CELValue {
+    static func value(of node: Node, _ fields: [String], seen: NodeSnapshot?, symptoms: [NodeSymptom] = []) -> CELValue
+    {
         let source = NodeFields([node], 0, seen)
-        let fields = fields.map { CELRecord.Field($0, source.value(of: $0) ?? .null) }
+        let fields =
+            fields.map { CELRecord.Field($0, source.value(of: $0) ?? .null) }
+            + symptoms.map { CELRecord.Field(Symptom.factName($0.name), $0.fact.value) }
         return .record(CELRecord(ResultTypes.node.name, identity: node.name.text, fields: fields))
     }
 

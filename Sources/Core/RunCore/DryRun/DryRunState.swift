@@ -81,7 +81,7 @@ extension RunContext {
 
 extension RunMachine {
     /// Handles an event of a dry run, and returns its effects and assumptions in order.
-    package mutating func rehearse(_ event: RunEvent) throws(ReplayError) -> [DryRunEffect] {
+    package mutating func handleDryRun(_ event: RunEvent) throws(ReplayError) -> [DryRunEffect] {
         var effects = try self.handle(event).map(DryRunEffect.effect)
         for placed in (self.dryRun?.assumptions ?? []).reversed() {
             effects.insert(.assumption(placed.assumption), at: min(placed.position, effects.count))

@@ -264,9 +264,9 @@ extension PlanAction {
     /// The expressions that are evaluated repeatedly.
     fileprivate var workExpressions: [Expression] {
         switch self {
-        case .wait(let action): [action.until]
-        case .run(let action): action.verify.map { [$0.expect] } ?? []
-        case .request(let action): action.verify.map { [$0.expect] } ?? []
+        case .wait(let action): action.conditions
+        case .run(let action): action.verify?.conditions ?? []
+        case .request(let action): action.verify?.conditions ?? []
         case .probe, .approve, .confirm, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: []
         }
     }

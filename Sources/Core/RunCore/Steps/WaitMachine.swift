@@ -122,6 +122,11 @@ struct WaitMachine: Hashable, Sendable {
         if let assumed = context.assumeWait(self.order, of: step, results: results) {
             return assumed
         }
+        if let reason = context.abortReason(action.abortIf, on: results) {
+            var completion = StepCompletion(.failed, reason: reason)
+            completion.results = results
+            return completion
+        }
         let verdict = action.verdict(on: results, context)
         switch verdict {
         case .holds: self.streak += 1

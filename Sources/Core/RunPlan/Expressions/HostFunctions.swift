@@ -10,6 +10,8 @@ package enum HostFunctions {
         .function("has_quorum", [.list(.record(ResultTypes.node))], .bool),
         .function("best", [.list(.parameter("R"))], .parameter("R")),
         .function("problems", [.list(.parameter("R"))], .list(.string)),
+        .function("has_symptom", [.record(ResultTypes.node), .string], .bool),
+        .function("symptom", [.record(ResultTypes.node), .string], .string),
     ]
 
     /// The fields of nodes and results that each function reads implicitly, by function name.
@@ -19,7 +21,10 @@ package enum HostFunctions {
     ]
 
     /// The functions that read the probed state of the nodes that they are given.
-    package static let observing: Set<String> = ["has_quorum", "problems"]
+    package static let observing: Set<String> = ["has_quorum", "problems", "has_symptom", "symptom"]
+
+    /// The functions that only triggers may call, because only the daemon's monitors report symptoms.
+    package static let readingSymptoms: Set<String> = ["has_symptom", "symptom"]
 
     package static let table = CELHostFunctions { name, arguments throws(CELEvaluationError) in
         switch name {
@@ -27,7 +32,25 @@ package enum HostFunctions {
         case "has_quorum": try Self.hasQuorum(arguments)
         case "best": try Self.best(arguments)
         case "problems": try Self.problems(arguments)
+        case "symptom": Self.symptom(arguments)
+        case "has_symptom":
+            switch Self.symptom(arguments) {
+            case .string(let text): .bool(!text.isEmpty)
+            case let unknown: unknown
+            }
         default: nil
+        }
+    }
+
+    /// Returns the text of a node's symptom, which is empty if the symptom is absent or no monitor of the node has it.
+    private static func symptom(_ arguments: [CELValue]) -> CELValue {
+        guard let node = arguments.first, node.uncertainty == nil, case .string(let name)? = arguments.last else {
+            return .unknown(arguments.compactMap(\.uncertainty).first ?? CELUnknown("a symptom needs a name"))
+        }
+        switch Self.field(Symptom.factName(name), of: node) {
+        case .bool(true)?: return .string(name)
+        case .bool(false)?, nil: return .string("")
+        case let value?: return value
         }
     }
 

@@ -139,6 +139,8 @@ package struct Node: Hashable, Sendable, Codable {
     package var monitor: ProbeSpecification?
     /// The configured monitors, which have unique names, or `nil` if none are configured.
     package var monitors: [NodeMonitor]?
+    /// The monitors that report symptoms instead of health, or `nil` if there are none.
+    package var symptomMonitors: [NodeMonitor]?
     /// The ``Inventory/home`` of its cluster.
     package var cluster: String?
     /// The pod that the node runs in, if its service is controlled through Kubernetes.
@@ -183,6 +185,7 @@ package struct Node: Hashable, Sendable, Codable {
         case services = "services"
         case monitor = "monitor"
         case monitors = "monitors"
+        case symptomMonitors = "symptomMonitors"
         case cluster = "cluster"
         case pod = "pod"
     }

@@ -22,6 +22,8 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
     package var timeout: Milliseconds?
     /// Whether the node can be up while this monitor's result is unknown.
     package var isOptional: Bool
+    /// The symptoms that it reports, or `nil` if it reports health.
+    package var symptoms: [Symptom]?
 
     package init(
         name: String = "",
@@ -57,6 +59,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         case every = "every"
         case timeout = "timeout"
         case isOptional = "isOptional"
+        case symptoms = "symptoms"
     }
 }
 
@@ -68,7 +71,7 @@ extension ProbeSpecification {
 }
 
 extension Node {
-    /// All monitors of the node.
+    /// All monitors that decide the node's health.
     ///
     /// A node without any is not monitored.
     package var allMonitors: [NodeMonitor] {

@@ -13,7 +13,8 @@ extension Plan {
     private var headerNeedsSecondFormat: Bool {
         self.description != nil || self.parameters.contains(where: \.kind.needsSecondFormat)
             || self.allSelections.contains { $0.labels != nil } || self.hasComputedLocks
-            || self.triggers.contains { $0.computedHoldsFor != nil } || self.assumptions?.summarized != nil
+            || self.triggers.contains { $0.computedHoldsFor != nil || $0.readsSymptoms }
+            || self.assumptions?.summarized != nil
             || self.assumptions?.fullStop != nil || self.assumptions?.leftStopped != nil
             || self.assumptions?.callerNotifies != nil
             || self.properties.contains(where: \.needsSecondFormat)
@@ -34,12 +35,12 @@ extension PlanState {
         if self.cleanup != nil || self.asks != nil || self.phases != nil || self.origin != nil {
             return true
         }
-        if self.action.file != nil || self.action.callOutputs != nil {
+        if self.action.file != nil || self.action.callOutputs != nil || self.action.acting?.verify?.abortIf != nil {
             return true
         }
         return switch self.action {
         case .confirm: true
-        case .wait(let action): action.meansUp != nil
+        case .wait(let action): action.meansUp != nil || action.abortIf != nil
         case .choose(let action): action.form != nil
         case .run(let action): action.expected != nil || action.batch.keepsGoing != nil || action.batch.isComputed
         case .forEach(let action): action.keepsGoing != nil || action.computedSerial != nil

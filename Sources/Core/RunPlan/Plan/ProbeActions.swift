@@ -34,6 +34,13 @@ package struct WaitAction: Hashable, Sendable, Codable {
     package var timeout: Milliseconds
     /// The nodes that are up if the condition is true, which only the verifier uses.
     package var meansUp: Expression?
+    /// The condition on one target's `result` that makes the step fail at once.
+    package var abortIf: Expression?
+
+    /// The expressions that are evaluated after each probe.
+    package var conditions: [Expression] {
+        [self.until, self.abortIf].compactMap { $0 }
+    }
 
     package init(
         targets: Targets?,
@@ -58,6 +65,7 @@ package struct WaitAction: Hashable, Sendable, Codable {
         case every = "every"
         case consecutive = "consecutive"
         case meansUp = "meansUp"
+        case abortIf = "abortIf"
         case timeout = "timeout"
     }
 }
@@ -67,6 +75,13 @@ package struct Verify: Hashable, Sendable, Codable {
     package var probe: ProbeSpecification
     package var expect: Expression
     package var every: Milliseconds
+    /// The condition on `result` that makes the verification fail at once.
+    package var abortIf: Expression?
+
+    /// The expressions that are evaluated after each probe.
+    package var conditions: [Expression] {
+        [self.expect, self.abortIf].compactMap { $0 }
+    }
 
     package init(probe: ProbeSpecification, expect: Expression, every: Milliseconds) {
         self.probe = probe
@@ -77,6 +92,7 @@ package struct Verify: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case probe = "probe"
         case expect = "expect"
+        case abortIf = "abortIf"
         case every = "every"
     }
 }

@@ -29,7 +29,9 @@ extension RunbookCompiler {
             alert.catchUp = syntax.catchUp?.value == .once ? .once : .skip
         }
         alert.times = (syntax.times?.value).map { PlanTimes(count: $0.count, window: $0.window) }
-        alert.unless = syntax.unless.flatMap { self.inhibitor($0, in: self.environment.selectionsOnly) }
+        var conditionScope = self.environment.selectionsOnly
+        conditionScope.addSymptoms()
+        alert.unless = syntax.unless.flatMap { self.inhibitor($0, in: conditionScope) }
         alert.cooldown = syntax.cooldown?.value
         alert.limit = syntax.limit?.value.count
         alert.limitWindow = syntax.limit?.value.window

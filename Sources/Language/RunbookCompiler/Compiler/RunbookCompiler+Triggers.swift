@@ -11,6 +11,7 @@ import RunbookSource
 extension RunbookCompiler {
     mutating func trigger(_ syntax: TriggerSyntax, giving declared: [PlanParameter]) -> PlanTrigger? {
         var scope = self.environment.selectionsOnly
+        scope.addSymptoms()
         let forEach = syntax.forEach.flatMap { self.nodes(of: $0, in: syntax) }
         if let name = syntax.forEach?.name.value {
             scope.add(name, .record(ResultTypes.node))
@@ -77,6 +78,16 @@ extension RunbookCompiler {
 }
 
 extension Diagnostic {
+    static func symptomOutsideTrigger(_ function: String, at span: SourceSpan) -> Self {
+        Self(
+            code: Code(690),
+            severity: .error,
+            message: "'\(function)' can be used only in a trigger",
+            span: span,
+            help: "a run decides from its own probes; add a 'probe' step, and read its results"
+        )
+    }
+
     fileprivate static func nodeNotPassed(_ name: String, at span: SourceSpan) -> Self {
         Self(
             code: Code(271),

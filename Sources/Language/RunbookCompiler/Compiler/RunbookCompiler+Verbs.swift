@@ -62,7 +62,19 @@ extension RunbookCompiler {
             timeout: step.timeout?.value ?? .minutes(1)
         )
         action.meansUp = syntax.meansUp.flatMap { self.targets($0, scope) }?.nodes
+        action.abortIf = syntax.abortIf.flatMap {
+            self.abortCondition($0, on: syntax.probe.result.adding(step.outputs).type)
+        }
         return .wait(action)
+    }
+
+    /// Compiles `abort_if`, which sees only `result`, so that it needs no fresh facts.
+    private mutating func abortCondition(_ syntax: ExpressionSyntax, on result: CELType) -> Expression? {
+        self.expression(
+            syntax,
+            expecting: .bool,
+            in: TypeScope(steps: self.environment.steps).adding(["result": result])
+        )
     }
 
     private mutating func checkTargets(of probe: ProbeSpecification, given: Bool, at span: SourceSpan) {
@@ -299,7 +311,9 @@ extension RunbookCompiler {
         else {
             return nil
         }
-        return Verify(probe: probe, expect: expect, every: syntax.every?.value ?? .seconds(1))
+        var verify = Verify(probe: probe, expect: expect, every: syntax.every?.value ?? .seconds(1))
+        verify.abortIf = syntax.abortIf.flatMap { self.abortCondition($0, on: syntax.probe.result.type) }
+        return verify
     }
 
     // MARK: Flow

@@ -392,6 +392,9 @@ package struct RunbookCompiler {
         if problems.isEmpty {
             self.checkWords(cel, scope) { syntax.span(of: $0) }
         }
+        if !scope.hasSymptoms, let call = Expression(cel, place: Place(syntax.span)).symptomCall {
+            self.report(.symptomOutsideTrigger(call.name, at: syntax.span(of: call.range)))
+        }
         let reads = FactReads.names(readBy: cel.root, among: scope.nodeNames(in: cel))
         // Do not cache expressions if there are secrets, because each misuse must be reported.
         if self.diagnostics.count == before, self.secretNames.isEmpty, self.checked.count < Self.checkedLimit {

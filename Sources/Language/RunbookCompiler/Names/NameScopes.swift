@@ -99,6 +99,7 @@ package struct NameScopes {
             return self.head
         }
         switch key {
+        case "abort_if": return step.scope.with(.result(step.verified ?? step.result ?? .anything))
         case "until": return step.scope.with(.result(step.result ?? .anything))
         case "expect": return step.scope.with(.target).with(.result(step.verified ?? step.result ?? .anything))
         default: return step.scope.with(.target)

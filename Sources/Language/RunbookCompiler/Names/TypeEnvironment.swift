@@ -247,6 +247,8 @@ struct TypeScope {
     private let steps: StepTypes
     /// The lists whose steps can be read here.
     private var lists: [StepList] = []
+    /// Whether the daemon evaluates the expressions, and so knows the symptoms of nodes.
+    private(set) var hasSymptoms = false
 
     init(steps: StepTypes) {
         self.steps = steps
@@ -255,6 +257,11 @@ struct TypeScope {
 
     mutating func add(_ name: String, _ type: CELType) {
         self.variables[name] = type
+        self.number = self.steps.nextScope()
+    }
+
+    mutating func addSymptoms() {
+        self.hasSymptoms = true
         self.number = self.steps.nextScope()
     }
 

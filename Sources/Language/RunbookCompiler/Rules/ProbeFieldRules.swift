@@ -95,12 +95,12 @@ extension StepSyntax {
     fileprivate var readings: [(expression: ExpressionSyntax, probe: ProbeKindSyntax?)] {
         var own: [ExpressionSyntax?] = [self.targets]
         switch self.verb {
-        case .wait(let wait): own.append(wait.until)
+        case .wait(let wait): own += [wait.until, wait.abortIf]
         case .forEach(let loop): own.append(loop.elements)
         case .set(let values): own += values.map(\.value)
         default: break
         }
-        let verified = self.verify.flatMap { verify in verify.expect.map { [($0, verify.probe)] } } ?? []
+        let verified = [self.verify?.expect, self.verify?.abortIf].compactMap { $0.map { ($0, self.verify?.probe) } }
         return (self.conditions + own.compactMap { $0 }).map { ($0, self.probe) } + verified
     }
 }

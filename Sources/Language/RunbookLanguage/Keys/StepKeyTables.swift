@@ -243,6 +243,11 @@ extension KeyTable {
         [
             Key("expect", .expression, required: true, "The condition that the probe's result must meet."),
             Key("every", .duration, "The time between probes. Defaults to 1s."),
+            Key(
+                "abort_if",
+                .expression,
+                "A condition on 'result'. If it is true, the step fails at once, without a retry."
+            ),
         ]
     )
 }

@@ -43,6 +43,11 @@ extension KeyTable {
                 .expression,
                 "The node or nodes that are up if the condition is true. Only 'verify' uses it."
             ),
+            Key(
+                "abort_if",
+                .expression,
+                "A condition on 'result'. If it is true for a target, the step fails at once."
+            ),
         ]
     )
 

@@ -210,7 +210,8 @@ extension RunbookParser {
                 "expect",
                 because: "add the condition that the probe must meet: expect: \"result.open\""
             ),
-            every: reader.interval("every")
+            every: reader.interval("every"),
+            abortIf: reader.expression("abort_if")
         )
     }
 }

@@ -178,7 +178,8 @@ extension RunbookParser {
             consecutive: reader.int("consecutive"),
             meansUp: reader.take("means_up").map {
                 TargetsSyntax(nodes: reader.expression($0, "means_up"), span: $0.span, expected: nil)
-            }
+            },
+            abortIf: reader.expression("abort_if")
         )
     }
 

@@ -17,6 +17,7 @@ package struct WaitSyntax: Sendable {
     package var every: Spanned<Milliseconds>?
     package var consecutive: Spanned<Int>?
     @OutOfLine package var meansUp: TargetsSyntax?
+    @OutOfLine package var abortIf: ExpressionSyntax?
 }
 
 package indirect enum ProbeKindSyntax: Sendable {

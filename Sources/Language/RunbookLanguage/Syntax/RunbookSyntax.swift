@@ -360,8 +360,16 @@ package final class VerifySyntax: Sendable {
     package let probe: ProbeKindSyntax?
     package let expect: ExpressionSyntax?
     package let every: Spanned<Milliseconds>?
+    package let abortIf: ExpressionSyntax?
 
-    init(span: SourceSpan, probe: ProbeKindSyntax?, expect: ExpressionSyntax?, every: Spanned<Milliseconds>?) {
+    init(
+        span: SourceSpan,
+        probe: ProbeKindSyntax?,
+        expect: ExpressionSyntax?,
+        every: Spanned<Milliseconds>?,
+        abortIf: ExpressionSyntax?
+    ) {
+        self.abortIf = abortIf
         self.span = span
         self.probe = probe
         self.expect = expect

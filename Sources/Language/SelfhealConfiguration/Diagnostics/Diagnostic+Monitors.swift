@@ -43,6 +43,18 @@ extension Diagnostic {
         )
     }
 
+    package static func duplicateSymptom(_ name: String, _ node: String, at span: SourceSpan, first: SourceSpan) -> Self
+    {
+        Self(
+            code: Code(573),
+            severity: .error,
+            message: "two monitors of '\(node)' report the symptom '\(name)'",
+            span: span,
+            notes: [Note(message: "the other one is here", span: first)],
+            help: "rename one symptom, or give the monitors different 'roles'"
+        )
+    }
+
     package static func duplicateMonitor(
         _ name: String,
         _ node: String,

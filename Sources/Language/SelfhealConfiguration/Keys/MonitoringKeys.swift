@@ -44,7 +44,14 @@ extension KeyTable {
     static let monitor = KeyTable(
         "monitor",
         including: [.probeKinds],
-        monitorKeys + [Key("roles", .identifiers, "The roles whose nodes get this monitor. Defaults to all nodes.")]
+        monitorKeys + [
+            Key("roles", .identifiers, "The roles whose nodes get this monitor. Defaults to all nodes."),
+            Key(
+                "symptoms",
+                .map(.text),
+                "Named expressions over 'result' for triggers to read. The monitor then has no say in the node's health."
+            ),
+        ]
     )
 
     static let roleMonitor = KeyTable("role_monitor", including: [.probeKinds], monitorKeys)

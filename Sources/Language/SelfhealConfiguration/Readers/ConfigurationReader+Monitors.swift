@@ -130,13 +130,14 @@ extension ConfigurationReader {
         guard let checked, let method = syntax.method else {
             return nil
         }
-        if checked.healthy == nil, checked.probe.descriptor.health == nil {
+        if checked.healthy == nil, checked.symptoms == nil, checked.probe.descriptor.health == nil {
             self.sink.report(.monitorWithoutCondition(method.value, at: method.span))
         }
         if checked.probe.descriptor == .kubernetes {
             self.ownMonitors.podMonitorSpans.append(method.span)
         }
-        let usual = Spanned(checked.probe.method, at: method.span)
+        // The default monitors that a controller also has are named after their probes.
+        let usual = Spanned(checked.probe.method + (checked.symptoms == nil ? "" : "_symptoms"), at: method.span)
         return MonitorEntry(
             way: .probe(checked),
             name: name ?? defaultName ?? usual,
@@ -171,7 +172,9 @@ extension ConfigurationReader {
             }
             var monitors: [NodeMonitor] = []
             var advisory: NodeMonitor?
-            var hasEntry = own != nil
+            var symptomMonitors: [NodeMonitor] = []
+            // Monitors of symptoms do not replace the default monitor.
+            var hasEntry = own.map { $0.isEmpty || !$0.allSatisfy(\.reportsSymptoms) } ?? false
             var names: [String: SourceSpan] = [:]
             for (number, entry) in entries.enumerated() where entry.isFor(node) {
                 guard let monitor = self.monitor(entry, of: node, in: inventory, settings, isOwn: own != nil) else {
@@ -184,15 +187,27 @@ extension ConfigurationReader {
                     advisory = monitor
                     continue
                 }
-                hasEntry = true
+                hasEntry = hasEntry || monitor.symptoms == nil
                 if let first = names.updateValue(entry.name.span, forKey: monitor.name) {
                     self.sink.reportOnce(
                         .duplicateMonitor(monitor.name, node.name.text, at: entry.name.span, first: first)
                     )
                     continue
                 }
-                monitors.append(monitor)
+                guard let symptoms = monitor.symptoms else {
+                    monitors.append(monitor)
+                    continue
+                }
+                symptomMonitors.append(monitor)
+                for symptom in symptoms {
+                    if let first = names.updateValue(entry.name.span, forKey: symptom.factName) {
+                        self.sink.reportOnce(
+                            .duplicateSymptom(symptom.name, node.name.text, at: entry.name.span, first: first)
+                        )
+                    }
+                }
             }
+            nodes[index].symptomMonitors = symptomMonitors.isEmpty ? nil : symptomMonitors
             // Entries for other nodes do not affect this one.
             if hasEntry {
                 nodes[index].monitors = monitors
@@ -204,6 +219,9 @@ extension ConfigurationReader {
         }
         for index in nodes.indices where nodes[index].has(.kraftController) {
             Self.addQuorumMonitor(to: &nodes[index])
+        }
+        for node in nodes {
+            self.checkNames(ofSymptomMonitorsOn: node, self.ownMonitors.entries[node.name] ?? general ?? [])
         }
         inventory.nodes = nodes
         for (entry, isUsed) in zip(general ?? [], isUsed) where !isUsed {
@@ -223,6 +241,14 @@ extension ConfigurationReader {
         advisory.isOptional = true
         for index in monitors.indices { monitors[index].name = monitors[index].title }
         node.monitors = monitors + [advisory]
+    }
+
+    /// Refuses a name that one of the node's default monitors has, because results are routed by name.
+    private func checkNames(ofSymptomMonitorsOn node: Node, _ entries: [MonitorEntry]) {
+        for entry in entries where entry.reportsSymptoms && entry.isFor(node) && node.allMonitors.contains(where: { $0.name == entry.name.value }) {
+            let help = "a default monitor of \(node.name) has this name; choose another"
+            self.sink.reportOnce(.badValue("name", "'\(entry.name.value)'", at: entry.name.span, help: help))
+        }
     }
 
     /// A controller without a leader keeps its port open, so every monitored controller is also asked about its quorum.
@@ -251,7 +277,7 @@ extension ConfigurationReader {
         _ settings: MonitorSettings,
         isOwn: Bool
     ) -> NodeMonitor? {
-        let monitor: NodeMonitor
+        var monitor: NodeMonitor
         switch entry.way {
         case .word(let word):
             guard let known = word.monitor(of: node, in: inventory) else {
@@ -268,6 +294,7 @@ extension ConfigurationReader {
                 outputs: checked.outputs,
                 maxOutput: checked.maxOutput
             )
+            monitor.symptoms = checked.symptoms
             if let port = checked.probe.port(of: node), node.port(named: port) == nil {
                 self.sink.reportOnce(
                     .monitorOfNoPort(port, node.name.text, known: node.ports.keys.sorted(), at: entry.name.span)
@@ -304,6 +331,10 @@ extension MonitorEntry {
             self.timeout?.value ?? self.every.map { min(settings.timeout, Milliseconds($0.value.count * 4 / 5)) }
         monitor.isOptional = self.isOptional
         return monitor
+    }
+
+    fileprivate var reportsSymptoms: Bool {
+        if case .probe(let checked) = self.way { checked.symptoms != nil } else { false }
     }
 
     fileprivate func isFor(_ node: Node) -> Bool {

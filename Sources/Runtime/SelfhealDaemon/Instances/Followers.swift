@@ -92,7 +92,7 @@ struct InstanceProber: ProbeRunner {
         in inventory: Inventory,
         within time: Milliseconds?
     ) async -> ProbeReport {
-        let timeout = time ?? inventory[node]?.allMonitors.first { $0.name == monitor }?.timeout
+        let timeout = time ?? inventory[node]?.scheduledMonitors.first { $0.name == monitor }?.timeout
         let check = NamedCheck(
             cluster: inventory.home,
             node: node,

@@ -34,8 +34,8 @@ struct SharingProber: ProbeRunner {
         in inventory: Inventory,
         within time: Milliseconds?
     ) async -> ProbeReport {
-        guard let node = inventory[target], let monitor = node.allMonitors.first(where: { $0.name == name }),
-            monitor.mayShare(with: node.allMonitors, in: inventory), let question = monitor.question(about: node)
+        guard let node = inventory[target], let monitor = node.scheduledMonitors.first(where: { $0.name == name }),
+            monitor.mayShare(with: node.scheduledMonitors, in: inventory), let question = monitor.question(about: node)
         else {
             return await self.base.healthCheck(at: target, by: name, in: inventory, within: time)
         }

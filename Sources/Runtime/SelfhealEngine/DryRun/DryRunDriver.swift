@@ -57,7 +57,7 @@ struct DryRunDriver {
                 return self.report
             }
             do {
-                for effect in try self.machine.rehearse(event) where self.report.ending == nil {
+                for effect in try self.machine.handleDryRun(event) where self.report.ending == nil {
                     inbox += await self.follow(effect)
                     self.report.takeLines().forEach(self.show)
                 }

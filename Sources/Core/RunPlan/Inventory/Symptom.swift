@@ -1,0 +1,60 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import CELExpressions
+
+/// A named finding of a monitor, such as a full disk, which triggers can read and which leaves a node's health alone.
+package struct Symptom: Hashable, Sendable, Codable {
+    package var name: String
+    /// A boolean, or a text that is empty while the symptom is absent.
+    package var value: Expression
+
+    package init(name: String, value: Expression) {
+        self.name = name
+        self.value = value
+    }
+
+    /// Returns the name under which a symptom appears among a monitor's facts.
+    package static func factName(_ name: String) -> String {
+        "symptoms.\(name)"
+    }
+
+    /// The fact that lists the symptoms that a monitor has found, and so tells its result from one about health.
+    package static let marker = "symptoms"
+
+    package var factName: String {
+        Self.factName(self.name)
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case value = "value"
+    }
+}
+
+extension Node {
+    /// The monitors that decide the node's health, followed by those that report symptoms.
+    package var scheduledMonitors: [NodeMonitor] {
+        self.symptomMonitors.map { self.allMonitors + $0 } ?? self.allMonitors
+    }
+
+    package var symptoms: [Symptom] {
+        self.symptomMonitors?.flatMap { $0.symptoms ?? [] } ?? []
+    }
+}
+
+extension Expression {
+    /// The first call of a function that reads symptoms.
+    package var symptomCall: CELCallSite? {
+        guard self.text.contains("symptom") else {
+            return nil
+        }
+        return self.cel.calls.first { HostFunctions.readingSymptoms.contains($0.name) }
+    }
+}
+
+extension PlanTrigger {
+    package var readsSymptoms: Bool {
+        self.expressions.contains { $0.symptomCall != nil }
+    }
+}
