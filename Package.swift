@@ -475,7 +475,7 @@ let package = Package(
         tests("CELExpressionsTests", ["CELExpressions"]),
         tests(
             "MonitoringTests",
-            ["CELExpressions", "CronCalendar", "Monitoring", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
+            ["CELExpressions", "CronCalendar", "Monitoring", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary", "TestSupport"]
         ),
         tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),
         tests(

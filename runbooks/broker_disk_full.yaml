@@ -12,7 +12,7 @@ description: |
   deletes records by lowering the topic's retention, and restores the retention however the run ends.
 
 parameters:
-  data_folder: { type: string, default: /var/lib/kafka, description: "The brokers' log.dirs, separated by commas" }
+  data_folder: { type: string, default: /var/lib/kafka, description: "The brokers' log.dirs, separated by commas; a broker's label log_dirs overrides it" }
   full_at: { type: int, default: 90, description: The disk usage in percent at which a disk counts as full }
   room_at: { type: int, default: 85, description: The disk usage in percent below which a disk has enough free space again }
   reserve:
@@ -40,9 +40,17 @@ define:
   is_yes: r.answered && r.exit_status == 0
   is_no: r.answered && r.exit_status == 1
   applies_retention: r.serving && r.offline_replicas == 0
+  log_dirs: "'log_dirs' in target.labels ? target.labels.log_dirs : parameters.data_folder"
+  reserves: >-
+    [parameters.reserve] + ('log_dirs' in target.labels ? target.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [])
   usage: r.target.name + ' ' + r.stdout.trim()
   largest: "steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout)"
 
+triggers:
+  - condition: brokers.exists(b, has_symptom(b, 'disk_full'))
+    for: 1m
+    cooldown: 1h
+    limit: 3 per 24h
 autonomy: approve
 deadline: 4h
 locks: [cluster]
@@ -83,7 +91,7 @@ steps:
                 echo "$most % used ($fullest)"
                 [ "$most" -lt "$2" ]
               - has-room                       # exit 0: all disks are below the limit; 1: at least one is not; other: unknown
-              - ${{ parameters.data_folder }}
+              - ${{ log_dirs }}
               - ${{ string(parameters.full_at) }}
         timeout: 20s
         if_failed: fail
@@ -93,6 +101,9 @@ steps:
           - finish: { outcome: not_needed, message: every data disk has free space }
       - title: Every disk was measured     # an unreachable broker may be the full one
         ensure: steps.look.results.exists(r, is_no) && steps.look.results.all(r, r.exit_status < 2)
+        else: >-
+          No action taken on ${{ cluster.name }}: some disks could not be measured. Check the parameter data_folder and the
+          label log_dirs. ${{ steps.look.results.filter(r, r.exit_status > 1).map(r, r.target.name + ': ' + r.stderr.trim()) }}
       - title: Select the full brokers
         set: { full: "steps.look.results.filter(r, r.exit_status == 1).sortBy(r, r.target.name).map(r, r.target)" }
       - id: what_takes_room
@@ -111,7 +122,7 @@ steps:
                 # logs.
                 du -xm --max-depth=1 -- $1 2>/dev/null | sort -rn | head -n 12
               - what-takes-room
-              - ${{ parameters.data_folder }}
+              - ${{ log_dirs }}
         timeout: 2m
       - id: tell_what_is_full
         title: Report what uses the space
@@ -143,7 +154,7 @@ steps:
                     echo "the reserve file $file does not exist"
                   fi
                 done
-              env: { RESERVE: "${{ parameters.reserve }}" }
+              env: { RESERVE: "${{ reserves.distinct().join(',') }}" }
               effect: changes
               repeat: safe                     # deleting a file twice is harmless
             timeout: 1m
@@ -152,7 +163,7 @@ steps:
         probe:
           targets: full
           ssh: &has_room
-            command: [sh, -c, *room, has-room, "${{ parameters.data_folder }}", "${{ string(parameters.room_at) }}"]
+            command: [sh, -c, *room, has-room, "${{ log_dirs }}", "${{ string(parameters.room_at) }}"]
         timeout: 20s
 
   - title: Is a disk still full?
@@ -199,7 +210,7 @@ steps:
               - ${{ settings.bootstrap }}
               - ${{ settings.command_config }}
               - ${{ parameters.topic }}
-              - ${{ parameters.data_folder }}
+              - ${{ log_dirs }}
               - ${{ string(parameters.room_at) }}
         timeout: 1m
       - title: The topic is on every full disk
@@ -303,7 +314,13 @@ steps:
                 timeout: 2m
               - id: it_takes_connections
                 title: Wait until it accepts connections
-                wait: { targets: idle, tcp: { port: broker }, until: result.open, every: 10s, consecutive: 2 }
+                wait:
+                  targets: idle
+                  kafka: { ask: [metadata, process] }
+                  until: result.answered
+                  abort_if: result.exited
+                  every: 10s
+                  consecutive: 2
                 timeout: 1h                # log recovery after an unclean shutdown can be slow
       # A broker with several log directories takes the full one offline and keeps running. Only a restart brings it back.
       - id: look_at_directories
@@ -341,7 +358,7 @@ steps:
             run: { targets: broken, service: kafka, do: restart }
             require: brokers.all(b, b.serving) && quorum_is_up
             timeout: 30m                   # it recovers the logs of the offline directory
-            verify: { kafka: { ask: [metadata] }, expect: result.serving, every: 5s }
+            verify: { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
       - id: all_replicas
         title: Wait until all partitions are fully replicated
         wait:
@@ -357,8 +374,8 @@ steps:
       severity: warning
       message: >-
         ${{ full }} of ${{ cluster.name }} have free disk space again after ${{ run.elapsed }}. The disks will fill up
-        again unless you add space, shorten the retention or write fewer records. Recreate the reserve file:
-        ${{ parameters.reserve }}
+        again unless you add space, shorten the retention or write fewer records. Recreate the reserve files:
+        ${{ full.map(target, reserves).flatten().distinct() }}
 
 # Always restore the retention. Otherwise the topic would keep losing records.
 finally:

@@ -32,6 +32,10 @@ parameters:
 
 settings:
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
+  one_runbook_per_incident:
+    type: bool
+    default: false
+    description: Whether all Kafka runbooks are watched, so that each trigger leaves the incidents of the others alone
 
 targets:
   ensemble: { role: zookeeper }            # empty in a KRaft cluster, which has controllers instead
@@ -46,14 +50,20 @@ define:
   started: "node in first ? first : [node]"
   # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
   session_expiry: settings.zookeeper_session_timeout + duration('3s')
+  # A start helps neither a broker that is starting, nor one whose disk is full or empty.
+  needs_start: "!has_symptom(b, 'starting') && !has_symptom(b, 'disk_full') && !has_symptom(b, 'empty_disk')"
+  # Combined nodes get their quorum back from this runbook, and the others from their own.
+  is_our_incident: >-
+    !settings.one_runbook_per_incident || size(brokers.filter(b, b.health == 'down' && needs_start)) >= 2
+    && (quorum_is_up || controllers.exists(n, 'kafka_broker' in n.roles))
 
 triggers:
   # An unreachable broker is unknown, not down. Neither trigger fires while too many brokers are unknown.
-  - condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers)
+  - condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers) && is_our_incident
     for: 15s
     cooldown: 1h
     limit: 2 per 24h
-  - condition: size(brokers.filter(b, b.health == 'down')) >= 2
+  - condition: size(brokers.filter(b, b.health == 'down')) >= 2 && is_our_incident
     for: 1m
     cooldown: 1h
     limit: 2 per 24h
@@ -156,7 +166,7 @@ steps:
             then:
               - id: broker_recovers
                 title: Wait until the cluster lists the broker as alive
-                wait: { targets: started, kafka: { ask: [metadata] }, until: result.serving, consecutive: 3 }
+                wait: { targets: started, kafka: { ask: [metadata, process] }, until: result.serving, abort_if: result.exited, consecutive: 3 }
                 timeout: parameters.validation_timeout   # includes log recovery after an unclean shutdown
               # Only its own replicas count, because the cluster's counts may not improve until the last broker is back.
               # Partitions without a leader wait for their last in-sync replica, which may be on a later broker.

@@ -13,6 +13,11 @@ parameters:
   group: { type: string, description: The consumer group }
   unit: { type: string, default: consumer.service, description: The systemd unit of the service 'consumer' }
   most: { type: int, default: 100000, description: "The highest acceptable total lag, in records" }
+  remaining_percent:
+    type: int
+    default: 0
+    description: The group has also caught up when its lag is at most this percentage of the first measurement
+  lagging_for: { type: duration, default: 5m, description: How long the trigger waits }
   window: { type: duration, default: 2m, description: The time between two measurements of the lag }
   catch_up: { type: duration, default: 2h, description: How long the group may take to catch up }
 
@@ -24,14 +29,28 @@ settings:
 
 targets:
   brokers: { role: kafka_broker }
-  consumers: { role: consumer }            # the hosts of this group, which run the service 'consumer'
+  consumers: { role: consumer }            # these run the service 'consumer'; the label 'group' names their group
 
 define:
   is_yes: r.answered && r.exit_status == 0
   is_no: r.answered && r.exit_status == 1
+  hosts: consumers.filter(c, !('group' in c.labels) || c.labels.group == parameters.group)
+  acceptable_lag: >-
+    parameters.remaining_percent == 0 ? parameters.most
+    : math.greatest(parameters.most, int(steps.lag.results[0].stdout.trim()) * parameters.remaining_percent / 100)
   first_lag: steps.lag.results.map(r, r.stdout.trim())
   second_lag: steps.lag_again.results.map(r, r.stdout.trim())
 
+triggers:
+  # The symptom is the age of the oldest unread record, so the run measures against the lag that it finds.
+  - for_each: { as: broker, in: brokers }
+    condition: >-
+      has_symptom(broker, 'lagging_group') && brokers.all(b, b.serving && !has_symptom(b, 'unregistered')
+      && !has_symptom(b, 'offline_partitions') && !has_symptom(b, 'lagging_follower') && !has_symptom(b, 'hanging_transaction'))
+    parameters: { group: "symptom(broker, 'lagging_group')", most: "0", remaining_percent: "20" }
+    for: parameters.lagging_for
+    cooldown: 1h
+    limit: 6 per 24h
 autonomy: approve
 deadline: 4h
 locks: [{ name: consumers, wait: 5m }]
@@ -72,7 +91,7 @@ steps:
     title: Measure the lag
     probe:
       targets: asked
-      ssh: &lag_within
+      ssh:
         command:
           - sh
           - -c
@@ -127,7 +146,7 @@ steps:
     then:
       - &has_hosts
         title: The configuration lists the group's hosts
-        ensure: size(consumers) > 0
+        ensure: size(hosts) > 0
         else:
           severity: warning
           escalate: >-
@@ -135,14 +154,14 @@ steps:
             role 'consumer'. Ask the group's owner to investigate. ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
       - id: do_they_run
         title: Check whether the consumer service is running
-        probe: { targets: consumers, ssh: &is_active { command: [systemctl, is-active, "${{ parameters.unit }}"] } }
+        probe: { targets: hosts, ssh: &is_active { command: [systemctl, is-active, "${{ parameters.unit }}"] } }
         timeout: 10s
       - title: The service is not running everywhere
         ensure: "!steps.do_they_run.results.all(r, is_yes)"
         else:
           severity: warning
           escalate: >-
-            Group ${{ parameters.group }} has no members, although its service is running on ${{ consumers }}. Check the
+            Group ${{ parameters.group }} has no members, although its service is running on ${{ hosts }}. Check the
             service's log for expired credentials, a missing group permission or a wrong group name.
       - title: The service is down on a host
         ensure: steps.do_they_run.results.exists(r, r.answered && r.exit_status == 3)
@@ -276,7 +295,7 @@ steps:
           message: |
             Group ${{ parameters.group }} is ${{ second_lag }} records behind and is not committing offsets:
             ${{ steps.does_it_read.results.map(r, r.stdout) }}
-            Restart its consumers, one host at a time? They will read uncommitted records again.
+            Restart its consumers on ${{ hosts }}, one host at a time? They will read uncommitted records again.
             A restart does not help if they are stuck on a record that they cannot process.
           from: [role:sre, role:kafka_owner]
           timeout: 30m
@@ -284,7 +303,7 @@ steps:
           channels: [oncall]
       - id: restart_consumers
         title: Restart the consumers, one host at a time
-        for_each: { as: host, in: consumers, pause: 30s }
+        for_each: { as: host, in: hosts, pause: 30s }
         steps:
           - id: restart_consumer
             title: Restart the consumer
@@ -299,6 +318,21 @@ steps:
   # Success means that the lag is gone, not only that a process is running.
   - id: catches_up
     title: Wait until the group has caught up
-    wait: { targets: asked, ssh: *lag_within, until: result.exit_status == 0, every: 1m, consecutive: 3 }
+    wait:
+      targets: asked
+      ssh:
+        command:
+          - sh
+          - -c
+          - *lag
+          - lag-within
+          - ${{ settings.kafka_bin }}
+          - ${{ settings.bootstrap }}
+          - ${{ settings.command_config }}
+          - ${{ parameters.group }}
+          - ${{ string(acceptable_lag) }}
+      until: result.exit_status == 0
+      every: 1m
+      consecutive: 3
     timeout: parameters.catch_up
   - finish: { outcome: succeeded, message: "Group ${{ parameters.group }} has caught up after ${{ run.elapsed }}." }

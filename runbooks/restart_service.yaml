@@ -19,6 +19,10 @@ parameters:
 
 settings:
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
+  one_runbook_per_incident:
+    type: bool
+    default: false
+    description: Whether all Kafka runbooks are watched, so that each trigger leaves the incidents of the others alone
 
 targets:
   ensemble: { role: zookeeper }            # empty in a KRaft cluster, which has controllers instead
@@ -32,6 +36,8 @@ define:
   other_controllers_suffice: size(controllers.filter(n, n.serving && !is_chosen)) >= quorum(controllers)
   ports: steps.look_at_brokers.results
   broker_is_down: ports.exists(r, r.target == chosen[0] && !r.open)
+  # A start helps neither a broker that is starting, nor one whose disk is full or empty.
+  needs_start: "!has_symptom(b, 'starting') && !has_symptom(b, 'disk_full') && !has_symptom(b, 'empty_disk')"
 
 triggers:
   # A lost quorum has its own runbooks.
@@ -48,9 +54,25 @@ triggers:
     cooldown: 10m
     limit: 6 per 24h
   - for_each: { as: node, in: brokers }
-    condition: node.health == 'down'
+    condition: >-
+      node.health == 'down' && [node].all(b, needs_start) && (!settings.one_runbook_per_incident
+      || quorum_is_up && !brokers.exists(b, b != node && b.health == 'down' && needs_start))
     parameters: { node: node.name }
     for: 1m
+    cooldown: 10m
+    limit: 6 per 24h
+  # A broker that hangs keeps its port open, and the cluster stops listing it.
+  - for_each: { as: node, in: brokers }
+    condition: node.health == 'up' && has_symptom(node, 'unregistered') && quorum_is_up
+    parameters: { node: node.name }
+    for: 1m
+    cooldown: 10m
+    limit: 6 per 24h
+  # Log recovery can be slow. The run waits for the broker, and reports it if it does not come up.
+  - for_each: { as: node, in: brokers }
+    condition: node.health == 'down' && has_symptom(node, 'starting')
+    parameters: { node: node.name }
+    for: 30m
     cooldown: 10m
     limit: 6 per 24h
 autonomy: approve
@@ -228,7 +250,7 @@ steps:
             require: has_quorum(controllers)
             timeout: 2m
             retry: { attempts: 2, backoff: fixed, initial: 10s }
-            verify: { kafka: { ask: [quorum] }, expect: result.serving, every: 2s }
+            verify: { kafka: { ask: [quorum, process] }, expect: result.serving, abort_if: result.exited, every: 2s }
             if_refused: &controller_refused
               escalate: >-
                 The service of ${{ parameters.node }} was not started: ${{ run.reason }}. This needs a quorum of the
@@ -239,7 +261,7 @@ steps:
             run: { targets: controller, service: kafka_controller, do: restart }
             require: other_controllers_suffice
             timeout: 5m
-            verify: { kafka: { ask: [quorum] }, expect: result.serving, every: 2s }
+            verify: { kafka: { ask: [quorum, process] }, expect: result.serving, abort_if: result.exited, every: 2s }
             if_refused: *controller_refused
       - title: Let the controller settle
         pause: parameters.settle_time
@@ -272,7 +294,7 @@ steps:
         require: quorum_is_up && (size(brokers) == 1 || brokers.exists(b, b != chosen[0] && b.serving))
         timeout: 10m                   # after an unclean shutdown the port opens when the logs are recovered
         retry: { attempts: 2, backoff: fixed, initial: 30s }
-        verify: { kafka: { ask: [metadata] }, expect: result.serving, every: 5s }
+        verify: { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
     else:
       - id: ask_about_broker
         title: Restart a broker that is still responding?
@@ -291,7 +313,7 @@ steps:
         # The approval may be 30 minutes old, so repeat the checks.
         require: quorum_is_up && brokers.filter(b, b != chosen[0]).all(b, b.serving)
         timeout: 10m                   # SIGTERM needs time to flush logs
-        verify: { kafka: { ask: [metadata] }, expect: result.serving, every: 5s }
+        verify: { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
   - title: Let the broker settle
     pause: parameters.settle_time
   - id: broker_still_serves

@@ -111,6 +111,15 @@ steps:
             of their replicas (min.insync.replicas), so each restart would block their acks=all writes. Lower
             min.insync.replicas, or accept that with --param allow_blocked_writes=true.
 
+  - id: warn_of_single_replicas
+    title: Name the topics that have one replica
+    when: found.exists(r, size(r.single_replica_topics) > 0)
+    notify:
+      channels: [oncall]
+      severity: warning
+      message: >-
+        These topics of ${{ cluster.name }} have partitions with one replica, which are offline while their broker restarts:
+        ${{ found[0].single_replica_topics }}. To stop the roll: selfheal cancel ${{ run.id }}
   - id: nothing_is_moved
     title: Announce the restart
     notify:
@@ -136,7 +145,7 @@ steps:
         # A broker that starts without a quorum blocks and exits. No broker is restarted while another one is down.
         require: brokers.all(b, b.serving) && quorum_is_up
         timeout: 30m                       # it hands over leadership and flushes its logs, and then loads them again
-        verify: { kafka: { ask: [metadata] }, expect: result.serving, every: 5s }
+        verify: { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
       - id: it_is_in_sync
         title: Wait until its replicas have caught up
         wait:

@@ -9,6 +9,7 @@ description: |
   touches no other.
 
 parameters:
+  lagging_for: { type: duration, default: 5m, description: How long the trigger waits for a follower that lags }
   patience:
     type: duration
     default: 3m
@@ -24,6 +25,10 @@ settings:
   bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
   command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
+  one_runbook_per_incident:
+    type: bool
+    default: false
+    description: Whether all Kafka runbooks are watched, so that each trigger leaves the incidents of the others alone
 
 targets:
   ensemble: { role: zookeeper }
@@ -32,14 +37,25 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
+  cluster_is_up: quorum_is_up && brokers.all(b, b.serving && !has_symptom(b, 'unregistered'))
   is_in_sync: r.serving && r.under_replicated == 0 && r.offline == 0
   found: steps.which_are_missed.results
   not_serving: found.filter(r, !r.serving)
   names_broker: r.stdout.trim().split('\n').exists(l, l == string(b.id))
 
 triggers:
-  - condition: brokers.exists_one(b, b.health == 'down') && brokers.filter(b, b.health != 'down').all(b, b.serving)
+  - condition: >-
+      brokers.exists_one(b, b.health == 'down') && brokers.filter(b, b.health != 'down').all(b, b.serving)
+      && !settings.one_runbook_per_incident
     for: 5m                                # long enough to ignore a planned restart
+    cooldown: 1h
+    limit: 3 per 24h
+  # A full disk, a throttle and offline partitions have their own runbooks.
+  - condition: >-
+      brokers.exists(b, has_symptom(b, 'lagging_follower') || has_symptom(b, 'offline_directory')) && cluster_is_up
+      && !brokers.exists(b, has_symptom(b, 'disk_full') || has_symptom(b, 'throttled') || has_symptom(b, 'reassigning')
+      || has_symptom(b, 'offline_partitions'))
+    for: parameters.lagging_for
     cooldown: 1h
     limit: 3 per 24h
 autonomy: approve
@@ -159,7 +175,7 @@ steps:
         ensure: "!found.exists(r, r.offline > 0)"
         else: &without_leader >-
           Partitions of ${{ cluster.name }} have no leader although every broker is serving. Their replicas are on a
-          failed disk or out of sync. Check the disks, then choose which replica to keep for each partition. To list them:
+          failed disk or out of sync. Check the disks, then use runbook recover_offline_partitions. To list them:
           kafka-topics.sh --describe --unavailable-partitions
       - title: Are partitions being moved?
         if: found.exists(r, r.reassigning > 0)
@@ -254,7 +270,13 @@ steps:
 
   - id: it_takes_connections
     title: Wait until every broker accepts connections
-    wait: { targets: brokers, tcp: { port: broker }, until: result.open, every: 10s, consecutive: 2 }
+    wait:
+      targets: brokers
+      kafka: { ask: [metadata, process] }
+      until: result.answered
+      abort_if: result.exited
+      every: 10s
+      consecutive: 2
     timeout: 30m                           # log recovery after an unclean shutdown can be slow, and must not be interrupted
   - id: all_replicas
     title: Wait until all partitions are fully replicated

@@ -314,7 +314,7 @@ steps:
             run: { targets: broker, service: kafka, do: start }
             require: has_quorum(ensemble)
             timeout: 5m
-            verify: { tcp: { port: broker }, expect: result.open }
+            verify: { kafka: { ask: [metadata, process] }, expect: result.answered, abort_if: result.exited, every: 2s }
           - title: Let the broker settle
             pause: parameters.broker_pause
 

@@ -16,6 +16,8 @@ struct MonitorFixture {
     ///
     /// A node without an entry times out.
     var answers: [NodeName: [String: Fact]] = [:]
+    /// The answer of each node's monitor named `symptoms`.
+    var symptoms: [NodeName: [String: Fact]] = [:]
     private(set) var now = Instant(milliseconds: 0)
     private(set) var launches: [Launch] = []
     private(set) var notices: [MonitorNotice] = []
@@ -88,6 +90,7 @@ struct MonitorFixture {
         zones: [String: ZoneRules] = [:],
         watchedUntil: Instant? = nil,
         objection: String? = nil,
+        parameters: (Plan) -> [String: Fact] = { _ in [:] },
         down: [NodeName] = [],
         memory: [String: ConditionSnapshot] = [:],
         answers: [NodeName: [String: Fact]] = [:],
@@ -100,7 +103,7 @@ struct MonitorFixture {
             settings: settings,
             inventory: inventory,
             runbooks: plans.map { plan in
-                var runbook = WatchedRunbook(plan: plan, parameters: [:], inventory: inventory, settings: settings)
+                var runbook = WatchedRunbook(plan: plan, parameters: parameters(plan), inventory: inventory, settings: settings)
                 runbook.objection = objection
                 return runbook
             },
@@ -153,6 +156,9 @@ struct MonitorFixture {
     private mutating func follow(_ effects: [MonitorEffect]) {
         for effect in effects {
             switch effect {
+            case .healthCheck(let node, by: "symptoms"):
+                let report = ProbeReport(target: node, facts: self.symptoms[node] ?? Self.silence)
+                self.send(.healthChecked([report], by: "symptoms", at: self.now))
             case .healthCheck(let node, _):
                 self.healthChecks.append((node, self.now))
                 self.send(

@@ -1,0 +1,98 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import Monitoring
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import TestSupport
+import Testing
+
+/// The triggers of the built-in Kafka runbooks together: each incident starts one of them.
+@Suite struct KafkaIncidentTests {
+    struct Incident: CustomTestStringConvertible {
+        let testDescription: String
+        let runbook: String?
+        let down: [String]
+        /// The symptoms of each broker; `*` stands for all that run.
+        let symptoms: [String: [String]]
+        let minutes: Int64
+
+        init(_ name: String, _ runbook: String?, down: [String] = [], _ symptoms: [String: [String]] = [:], minutes: Int64 = 35) {
+            (self.testDescription, self.runbook, self.down, self.symptoms, self.minutes) = (name, runbook, down, symptoms, minutes)
+        }
+    }
+
+    private static let processSymptoms = ["starting", "unregistered", "disk_full", "empty_disk"]
+    /// A broker that does not answer cannot report these.
+    private static let partitionSymptoms = [
+        "lagging_follower", "offline_directory", "offline_partitions", "displaced_leaders", "reassigning",
+        "stalled_reassignment", "throttled", "hanging_transaction", "lagging_group",
+    ]
+    private static let plans = Result {
+        try [
+            "restart_service", "cascade_failure", "kraft_quorum_loss", "under_replicated_partitions", "broker_disk_full",
+            "consumer_lag", "replace_broker_disk", "recover_offline_partitions", "restore_preferred_leaders",
+            "clear_reassignment", "abort_hanging_transaction",
+        ].map { try PlanFixture.plan(String(contentsOfFile: "\(Repository.root)/runbooks/\($0).yaml", encoding: .utf8)) }
+    }
+
+    private static let fallout = ["offline_partitions", "lagging_group"]
+    private static let incidents = [
+        Incident("a controller is down", "restart_service", down: ["c1"]),
+        Incident("a broker is down", "restart_service", down: ["b1"], ["b1": ["unregistered"], "*": fallout]),
+        Incident("a broker hangs", "restart_service", ["b1": ["unregistered"], "b2": fallout]),
+        Incident("two of seven brokers are down", "cascade_failure", down: ["b1", "b2"], ["*": fallout]),
+        Incident("the quorum and a broker are down", "kraft_quorum_loss", down: ["c1", "c2", "b1"]),
+        Incident("the quorum and two brokers are down", "kraft_quorum_loss", down: ["c1", "c2", "b1", "b2"]),
+        Incident("a full disk stopped a broker", "broker_disk_full", down: ["b1"], ["b1": ["disk_full"], "*": fallout]),
+        Incident("a full directory is offline", "broker_disk_full", ["b1": ["disk_full", "offline_directory"], "*": fallout]),
+        Incident("a disk is empty", "replace_broker_disk", down: ["b1"], ["b1": ["empty_disk", "unregistered"]]),
+        Incident("the last replica's disk is empty", "recover_offline_partitions", down: ["b1"], ["b1": ["empty_disk"], "*": fallout]),
+        Incident("a follower lags", "under_replicated_partitions", ["b1": ["lagging_follower", "displaced_leaders", "lagging_group"]]),
+        Incident("a throttled follower lags", "clear_reassignment", ["b1": ["lagging_follower", "throttled"]], minutes: 6),
+        Incident("a throttle is forgotten", "clear_reassignment", ["*": ["throttled"]]),
+        Incident("a move is stuck", "clear_reassignment", ["*": ["reassigning", "stalled_reassignment", "throttled"]]),
+        Incident("leaders are displaced", "restore_preferred_leaders", ["b1": ["displaced_leaders"]]),
+        Incident("a transaction hangs", "abort_hanging_transaction", ["b1": ["hanging_transaction", "lagging_group"]]),
+        Incident("a group lags", "consumer_lag", ["b1": ["lagging_group"]]),
+        Incident("a planned move", nil, ["*": ["reassigning", "throttled"]]),
+        Incident("a slow start", nil, down: ["b1"], ["b1": ["starting", "unregistered"], "*": fallout], minutes: 25),
+    ]
+
+    @Test(arguments: incidents)
+    func `an incident starts its own runbook and no other`(_ incident: Incident) throws {
+        let brokers = (1...7).map { "b\($0)" }
+        let nodes = (brokers + ["c1", "c2", "c3"]).map { name in
+            let isBroker = brokers.contains(name)
+            var node = Node(name: NodeName(name), host: name, roles: [isBroker ? "kafka_broker" : "kraft_controller"])
+            node.monitor = .tcp(port: "app")
+            return isBroker ? node.reporting(Self.processSymptoms + Self.partitionSymptoms) : node
+        }
+        var fixture = MonitorFixture(
+            try Self.plans.get(),
+            inventory: Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: []),
+            parameters: Self.defaults,
+            down: incident.down.map { NodeName($0) }
+        )
+        for broker in brokers {
+            let answers = !incident.down.contains(broker) && incident.symptoms[broker]?.contains("unregistered") != true
+            let present = incident.symptoms[broker, default: []] + (answers ? incident.symptoms["*"] ?? [] : [])
+            for symptom in Self.processSymptoms + (answers ? Self.partitionSymptoms : []) {
+                fixture.report(symptom, .bool(present.contains(symptom)), from: broker)
+            }
+        }
+        fixture.wait(.minutes(incident.minutes))
+        #expect(fixture.launches.map(\.plan.runbook) == [incident.runbook].compactMap { $0 })
+        #expect(fixture.notified.filter { !$0.contains("'\(incident.runbook ?? "no runbook")'") } == [])
+    }
+
+    private static func defaults(of plan: Plan) -> [String: Fact] {
+        var values = Dictionary(uniqueKeysWithValues: plan.parameters.map { ($0.name, $0.defaultValue) }).compactMapValues { $0 }
+        if let name = values.keys.first(where: { $0.hasSuffix("one_runbook_per_incident") }) {
+            values[name] = .bool(true)
+        }
+        return values
+    }
+}

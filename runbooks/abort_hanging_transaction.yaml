@@ -1,0 +1,101 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+runbook: abort_hanging_transaction
+title: Abort transactions that block consumers and that no coordinator will end
+severity: warning
+owner: kafka-platform
+description: |
+  A hanging transaction is open in a partition although its coordinator does not know it. It never times out. Consumers
+  with isolation.level=read_committed cannot read past it, and compaction stops there.
+
+  The runbook aborts only transactions that still hang after the approval. One that a producer can still commit is left alone.
+
+parameters:
+  hanging_for: { type: duration, default: 5m, description: How long the trigger waits }
+
+settings:
+  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
+  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
+  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
+
+targets:
+  ensemble: { role: zookeeper }
+  controllers: { role: kraft_controller }
+  brokers: { role: kafka_broker }
+
+define:
+  quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
+  cluster_is_up: quorum_is_up && brokers.all(b, b.serving && !has_symptom(b, 'unregistered'))
+  hanging: steps.check.results.map(r, r.hanging_transactions).flatten()
+  still_hanging: steps.check_again.results.map(r, r.hanging_transactions).flatten().filter(t, t in hanging)
+
+triggers:
+  - condition: cluster_is_up && brokers.exists(b, has_symptom(b, 'hanging_transaction'))
+    for: parameters.hanging_for
+    cooldown: 30m
+    limit: 6 per 24h
+autonomy: approve
+deadline: 2h
+locks: [transactions]
+
+properties:
+  - before: { first: allow_abort, then: abort }
+  - before: { first: check_again, then: abort }
+  - every_path: { notifies: oncall, unless: not_needed }
+  - every_path: { ends_within: 2h5m }
+  - possible: { ends: succeeded }
+
+report_to: [oncall]
+if_failed: escalate
+steps:
+  - id: check
+    title: Look for hanging transactions
+    probe: &transactions { targets: brokers, kafka: { ask: [transactions] } }
+    timeout: 30s
+  - title: Does every transaction have a coordinator?
+    if: size(hanging) == 0
+    then:
+      - finish: &none { outcome: not_needed, message: no transaction is hanging }
+  - id: allow_abort
+    title: Abort the hanging transactions?
+    approve:
+      message: |
+        These transactions of ${{ cluster.name }} are open, and no coordinator will end them (topic, partition, first offset):
+        ${{ hanging }}
+        Abort them? Consumers with read_committed then continue, and skip the records of these transactions.
+      from: [role:kafka_owner, role:sre]
+      timeout: 30m
+      on_timeout: refused
+      channels: [oncall]
+  - id: check_again
+    title: Look again after the approval
+    probe: *transactions
+    timeout: 30s
+  - title: Have they ended?
+    if: size(still_hanging) == 0
+    then:
+      - finish: *none
+  - id: abort
+    title: Abort each transaction
+    run:
+      targets: brokers.slice(0, 1)
+      script: |
+        while read -r topic partition offset; do
+          "$BIN/kafka-transactions.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
+            abort --topic="$topic" --partition "$partition" --start-offset "$offset" </dev/null || exit
+        done <<END
+        $TRANSACTIONS
+        END
+      env: { TRANSACTIONS: "${{ still_hanging.join('\\n') }}", BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
+      effect: moves_data
+    require: quorum_is_up
+    timeout: 15m
+  - id: they_are_closed
+    title: Wait until they are closed
+    wait:
+      targets: brokers
+      kafka: { ask: [transactions] }
+      until: "!result.hanging_transactions.exists(t, t in still_hanging)"
+    timeout: 5m
+  - finish:
+      outcome: succeeded
+      message: "Aborted in ${{ cluster.name }} (topic, partition, first offset): ${{ still_hanging }}"

@@ -1,0 +1,167 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+runbook: clear_reassignment
+title: Cancel a reassignment that is stuck, and remove a forgotten throttle
+severity: warning
+owner: kafka-platform
+description: |
+  A reassignment never ends if its target broker is gone, or if its throttle is below the rate of writes. The runbook
+  cancels such moves, which gives the partitions their original replicas back. It leaves moves that make progress alone.
+
+  A throttle outlives its reassignment, and then slows down every follower that must catch up. The runbook removes it once
+  no partition is being moved.
+
+parameters:
+  stalled_for: { type: duration, default: 5m, description: "The trigger's wait for a move to a missing broker, or a throttled follower" }
+  running_for: { type: duration, default: 6h, description: The trigger's wait for any other move }
+  throttled_for: { type: duration, default: 30m, description: The trigger's wait for a throttle without a move }
+  window: { type: duration, default: 2m, description: The time between two measurements of the progress }
+
+settings:
+  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
+  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
+  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
+
+targets:
+  ensemble: { role: zookeeper }
+  controllers: { role: kraft_controller }
+  brokers: { role: kafka_broker }
+
+define:
+  quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
+  cluster_is_up: quorum_is_up && brokers.all(b, b.serving && !has_symptom(b, 'unregistered'))
+  is_moving: brokers.exists(b, has_symptom(b, 'reassigning'))
+  is_stalled: brokers.exists(b, has_symptom(b, 'stalled_reassignment'))
+  is_throttled: brokers.exists(b, has_symptom(b, 'throttled'))
+  before: steps.check.results[0]
+  throttled: steps.check_throttles.results.filter(r, r.throttled).map(r, r.target)
+
+triggers:
+  - condition: cluster_is_up && (is_stalled || is_throttled && !is_moving && brokers.exists(b, has_symptom(b, 'lagging_follower')))
+    for: parameters.stalled_for
+    cooldown: 1h
+    limit: 3 per 24h
+  - condition: cluster_is_up && is_moving && !is_stalled
+    for: parameters.running_for
+    cooldown: 1h
+    limit: 3 per 24h
+  - condition: cluster_is_up && is_throttled && !is_moving
+    for: parameters.throttled_for
+    cooldown: 1h
+    limit: 3 per 24h
+autonomy: approve
+deadline: 2h
+locks: [reassignment]
+
+properties:
+  - before: { first: allow_cancel, then: cancel }
+  - before: { first: check_throttles, then: remove_throttles }
+  - every_path: { notifies: oncall, unless: not_needed }
+  - every_path: { ends_within: 2h5m }
+  - possible: { ends: succeeded }
+
+report_to: [oncall]
+if_failed: escalate
+steps:
+  - title: A broker and the quorum are up
+    ensure: quorum_is_up && brokers.exists(b, b.serving)
+  - title: Select the brokers that are up
+    set: { live: "brokers.filter(b, b.serving)" }
+  - id: check
+    title: List the partitions that are being moved
+    probe: &moves { targets: "live.slice(0, 1)", kafka: { ask: [replication, moves] } }
+    timeout: 30s
+
+  - title: Are partitions being moved?
+    if: before.reassigning > 0
+    then:
+      - title: Are all of their target brokers alive?
+        if: before.stalled_moves == 0
+        then:
+          - title: Let the moves work
+            pause: parameters.window
+          - id: check_progress
+            title: Measure the progress
+            probe: *moves
+            timeout: 30s
+          - title: Do they make progress?
+            if: steps.check_progress.results.all(r, r.reassigning < before.reassigning || r.move_backlog < before.move_backlog)
+            then:
+              - finish:
+                  outcome: not_needed
+                  severity: info
+                  message: >-
+                    The reassignment in ${{ cluster.name }} makes progress: ${{ steps.check_progress.results[0].move_backlog }}
+                    bytes remain, down from ${{ before.move_backlog }}. No action taken.
+      - id: allow_cancel
+        title: Cancel the moves?
+        approve:
+          message: |
+            ${{ before.reassigning }} partitions of ${{ cluster.name }} are being moved, and ${{ before.stalled_moves > 0
+            ? string(before.stalled_moves) + ' of them wait for a broker that is not alive'
+            : 'the data to copy did not shrink within ' + string(parameters.window) + '. The throttle may be below the rate of writes' }}.
+            Cancel the moves of ${{ before.moves }}? They keep their original replicas, and the partial copies are deleted.
+          from: [role:kafka_owner, role:sre]
+          timeout: 30m
+          on_timeout: refused
+          channels: [oncall]
+      - id: cancel
+        title: Cancel the moves
+        run:
+          targets: live.slice(0, 1)
+          script: |
+            echo "$MOVES" | sed 's/\(.*\)-\([0-9]*\)$/{"topic":"\1","partition":\2,"replicas":[]}/' | paste -s -d , - |
+              sed 's/.*/{"version":1,"partitions":[&]}/' |
+              "$BIN/kafka-reassign-partitions.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
+                --reassignment-json-file /dev/stdin --cancel --preserve-throttles
+          env: { MOVES: "${{ before.moves.join('\\n') }}", BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
+          effect: moves_data
+        require: quorum_is_up
+        timeout: 5m
+      - id: moves_end
+        title: Wait until these moves have ended
+        wait: { targets: "live.slice(0, 1)", kafka: { ask: [replication] }, until: "!result.moves.exists(m, m in before.moves)" }
+        timeout: 5m
+
+  - id: check_throttles
+    title: Look for throttles
+    probe: { targets: live, kafka: { ask: [replication, throttles] } }
+    timeout: 30s
+  - title: No partition is being moved
+    ensure: steps.check_throttles.results.all(r, r.reassigning == 0)
+    else:
+      severity: warning
+      escalate: >-
+        Other partitions of ${{ cluster.name }} are being moved, so the throttles stay. One run cancels at most 100 moves;
+        run this runbook again.
+  - title: Is a broker throttled?
+    if: size(throttled) > 0
+    then:
+      # With --verify, the tool removes the brokers' rates and the listed topics' replicas, unless a move has begun.
+      - id: remove_throttles
+        title: Remove the throttles
+        run:
+          targets: live.slice(0, 1)
+          script: |
+            set -- --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"}
+            topics=$("$BIN/kafka-topics.sh" "$@" --describe --topics-with-overrides) || exit
+            partitions=$(echo "$topics" | awk '/replication\.throttled\.replicas=/ {
+              printf "%s{\"topic\":\"%s\",\"partition\":0,\"replicas\":[]}", comma, $2; comma = "," }')
+            echo "{\"version\":1,\"partitions\":[$partitions]}" |
+              "$BIN/kafka-reassign-partitions.sh" "$@" --reassignment-json-file /dev/stdin --verify
+          env: { BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
+          effect: changes
+          repeat: safe
+        require: quorum_is_up
+        timeout: 10m
+      - id: throttles_are_gone
+        title: Wait until no broker is throttled
+        wait: { targets: live, kafka: { ask: [throttles] }, until: "!result.throttled" }
+        timeout: 1m
+    else:
+      - when: before.reassigning == 0
+        finish: { outcome: not_needed, message: "no partition is being moved, and no broker is throttled" }
+  - finish:
+      outcome: succeeded
+      message: >-
+        No partition of ${{ cluster.name }} is being moved. Cancelled moves: ${{ before.reassigning > 0 ? before.moves.join(', ') : 'none' }}.
+        Removed throttles: ${{ size(throttled) > 0 ? throttled.map(b, b.name).join(', ') : 'none' }}.

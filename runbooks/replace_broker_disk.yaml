@@ -1,0 +1,184 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+runbook: replace_broker_disk
+title: Bring back a broker whose disk was replaced
+severity: warning
+owner: kafka-platform
+description: |
+  Starts a broker with an empty log directory, and waits until it has copied its replicas from the others. In KRaft the
+  directory is formatted first.
+
+  If the broker was the last in-sync replica of a partition, Kafka would elect it although it is empty, and the other
+  replicas would truncate their copies to match. The runbook therefore never starts it while such a copy exists.
+
+parameters:
+  node: { type: string, description: The name of the broker in the configuration }
+  data_folder: { type: string, default: /var/lib/kafka, description: "The broker's log.dirs, unless it has the label log_dirs" }
+  catch_up: { type: duration, default: 12h, description: How long the broker may take to copy its replicas }
+
+settings:
+  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
+  server_config:
+    type: string
+    default: /opt/kafka/config/server.properties
+    description: The properties file of a broker, unless it has the label server_config
+
+targets:
+  ensemble: { role: zookeeper }
+  controllers: { role: kraft_controller }
+  brokers: { role: kafka_broker }
+
+define:
+  quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
+  is_chosen: b.name == parameters.node
+  others: brokers.filter(b, !is_chosen)
+  log_dirs: "'log_dirs' in target.labels ? target.labels.log_dirs : parameters.data_folder"
+  before: steps.assess.results[0]
+
+triggers:
+  - for_each: { as: broker, in: brokers }
+    condition: >-
+      broker.health == 'down' && has_symptom(broker, 'empty_disk') && !has_symptom(broker, 'starting') && quorum_is_up
+      && brokers.all(b, b == broker || b.serving && !has_symptom(b, 'offline_partitions'))
+    parameters: { node: broker.name }
+    for: 1m
+    cooldown: 1h
+    limit: 3 per 24h
+autonomy: approve
+deadline: 24h
+locks: [cluster]
+
+properties:
+  - before: { first: allow_start, then: format }
+  - before: { first: assess_again, then: start_broker }
+  - never: { step: start_broker, unless: quorum_is_up }
+  - every_path: { notifies: oncall, unless: not_needed }
+  - every_path: { ends_within: 24h5m }
+  - possible: { ends: succeeded }
+
+report_to: [oncall]
+if_failed: escalate
+steps:
+  - title: Find the broker
+    set: { broker: "brokers.filter(b, is_chosen)" }
+  - id: check
+    title: Check the broker
+    probe: { targets: broker, expect_targets: 1, kafka: { ask: [metadata] } }
+    timeout: 10s
+  - title: Is the broker running?
+    if: steps.check.results.all(r, r.answered)
+    then:
+      - finish: { outcome: not_needed, message: the broker is running }
+  - id: read_disks
+    title: Read its log directories
+    probe:
+      targets: broker
+      ssh:
+        command:
+          - sh
+          - -c
+          - |
+            # shellcheck disable=SC2086 # $1 is split at its commas.
+            set -f; IFS=,; status=1
+            for directory in $1; do
+              ls -- "$directory" >/dev/null || exit 2
+              [ -e "$directory/meta.properties" ] || { df -Ph -- "$directory"; status=0; }
+            done
+            exit "$status"
+          - has-empty-directory            # exit 0: one is empty; 1: none is; other: unknown
+          - ${{ log_dirs }}
+    timeout: 20s
+  - title: A log directory is empty
+    ensure: steps.read_disks.results.all(r, r.exit_status == 0)
+    else: >-
+      No action taken on ${{ parameters.node }}: its log directories have their data, or cannot be read. Use runbook
+      restart_service to start it. ${{ steps.read_disks.results[0].stderr }}
+  - title: The other brokers and the quorum are up
+    ensure: size(others) > 0 && others.all(b, b.serving) && quorum_is_up
+  # Until its session has expired, the cluster counts the broker as the leader of its partitions.
+  - id: is_unlisted
+    title: Wait until the cluster no longer lists the broker
+    wait: { targets: broker, kafka: { ask: [metadata, process] }, until: "!result.registered", consecutive: 2 }
+    timeout: 2m
+  - id: assess
+    title: Look for offline partitions
+    probe: &assessment { targets: "others.slice(0, 1)", kafka: { ask: [replication, election] } }
+    timeout: 1m
+  - title: No offline partition has a copy that the start would erase
+    ensure: before.offline == size(before.unrecoverable_partitions)
+    else: >-
+      ${{ parameters.node }} was not started: ${{ before.offline_partitions }} are offline. An empty broker could become
+      their leader, and the remaining replicas would then be erased. Run recover_offline_partitions first.
+
+  - title: Do partitions have no other copy?
+    if: before.offline > 0
+    then:
+      - id: accept_loss
+        title: Give up the partitions that have no other copy?
+        approve:
+          message: |
+            These partitions of ${{ cluster.name }} have no replica on a live broker: ${{ before.unrecoverable_partitions }}
+            Starting ${{ parameters.node }} creates those of its empty directories again, without records. All of their records are lost.
+          from: [role:kafka_owner, role:sre]
+          needed: 2
+          timeout: 30m
+          on_timeout: refused
+          channels: [oncall]
+  - id: allow_start
+    title: Start the broker on the empty disk?
+    approve:
+      message: |
+        ${{ parameters.node }} of ${{ cluster.name }} has an empty log directory. A disk that is not mounted looks the same, so check the file system:
+        ${{ steps.read_disks.results[0].stdout }}
+        Start the broker on it? It then copies its replicas from the other brokers, without a throttle.
+      from: [role:sre]
+      timeout: 30m
+      on_timeout: refused
+      channels: [oncall]
+  - id: assess_again
+    title: Look for offline partitions after the approval
+    probe: *assessment
+    timeout: 1m
+  - title: The same partitions are offline
+    ensure: steps.assess_again.results.all(r, r.offline == before.offline && r.unrecoverable_partitions == before.unrecoverable_partitions)
+  - id: format
+    title: Format the empty directories
+    when: size(controllers) > 0
+    run:
+      targets: broker
+      # selfheal: allow RB0404 because the other directories of the broker keep their data, and an approver has seen the empty one
+      script: |
+        set -euf
+        "$BIN/kafka-storage.sh" format --ignore-formatted --cluster-id="$CLUSTER" --config "$SERVER_CONFIG"
+        # The broker must be able to rewrite what root has created.
+        [ "$(id -u)" = 0 ] || exit 0
+        IFS=,
+        for directory in $DIRECTORIES; do
+          find "$directory" -mindepth 1 -maxdepth 1 -type f -user root -exec chown --reference="$directory" {} +
+        done
+      env:
+        BIN: ${{ settings.kafka_bin }}
+        CLUSTER: ${{ before.cluster_id }}
+        SERVER_CONFIG: "${{ 'server_config' in target.labels ? target.labels.server_config : settings.server_config }}"
+        DIRECTORIES: "${{ log_dirs + ('metadata_dir' in target.labels ? ',' + target.labels.metadata_dir : '') }}"
+      effect: wipes
+      repeat: safe
+    timeout: 2m
+  - id: start_broker
+    title: Start the broker
+    run: { targets: broker, service: kafka, do: start }
+    require: others.all(b, b.serving) && quorum_is_up
+    timeout: 10m
+    verify: { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
+  - id: catches_up
+    title: Wait until its replicas are in sync
+    wait:
+      targets: broker
+      kafka: { ask: [replication, process] }
+      until: result.serving && result.lagging_replicas == 0 && result.offline == 0
+      abort_if: result.exited
+      every: 10s
+      consecutive: 3
+    timeout: parameters.catch_up
+  - finish:
+      outcome: succeeded
+      message: "${{ parameters.node }} of ${{ cluster.name }} has all of its replicas in sync again after ${{ run.elapsed }}."

@@ -1,0 +1,90 @@
+# yaml-language-server: $schema=../schemas/runbook.schema.json
+runbook: restart_connect_tasks
+title: Restart the failed connectors and tasks of Kafka Connect or MirrorMaker
+severity: warning
+owner: kafka-platform
+description: |
+  Connect never restarts a task that has failed. The runbook restarts only the failed connectors and tasks, and checks that
+  they keep running. If one fails again, the run reports the first lines of its error.
+
+parameters:
+  failed_for: { type: duration, default: 1m, description: How long the trigger waits }
+  settle_time: { type: duration, default: 30s, description: How long the tasks must run for the repair to count }
+
+settings:
+  connect_scheme: { type: enum, values: [http, https], default: http, description: The scheme of the workers' REST API }
+
+targets:
+  workers: { role: kafka_connect }
+  brokers: { role: kafka_broker }
+
+define:
+  # A connector and its tasks, from the listing of all connectors.
+  parts: "[listing[c].status.connector] + listing[c].status.tasks"
+  has_failed: parts.exists(p, p.state == 'FAILED')
+  errors: >-
+    listing.filter(c, has_failed).map(c, c + ': ' + parts.filter(p, p.state == 'FAILED')
+    .map(p, has(p.trace) ? p.trace.split('\n').filter(l, l != '' && !l.startsWith('\t')).join(' ') : 'no trace')[0])
+
+triggers:
+  # A task that needs a broker that is down would fail again.
+  - condition: workers.exists(w, w.serving && has_symptom(w, 'failed_task')) && brokers.all(b, b.serving)
+    for: parameters.failed_for
+    cooldown: 30m
+    limit: 6 per 24h
+autonomy: approve
+deadline: 1h
+locks: [connect]
+
+properties:
+  - before: { first: list, then: restart }
+  - every_path: { notifies: oncall, unless: not_needed }
+  - every_path: { ends_within: 1h5m }
+  - possible: { ends: succeeded }
+
+report_to: [oncall]
+if_failed: escalate
+steps:
+  - title: A worker is up
+    ensure: workers.exists(w, w.serving)
+  - title: Select the worker to ask
+    set:
+      api: workers.filter(w, w.serving).map(w, settings.connect_scheme + '://' + w.host + ':' + string(w.ports.main))[0]
+  - id: list
+    title: Read the state of the connectors
+    request: &list { url: "${{ api }}/connectors?expand=status" }
+    max_output: 4MiB
+  - title: Select the connectors with a failure
+    set: { failed: "cel.bind(listing, steps.list.result.json, listing.filter(c, has_failed).map(c, string(c)))" }
+  - title: Is everything running?
+    if: size(failed) == 0
+    then:
+      - finish: { outcome: not_needed, message: no connector or task has failed }
+  - id: restart_each
+    title: Restart what has failed
+    for_each: { as: connector, in: failed }
+    steps:
+      - id: restart
+        title: Restart the connector's failed parts
+        request:
+          method: POST
+          url: ${{ api }}/connectors/${{ connector }}/restart?includeTasks=true&onlyFailed=true
+          effect: changes
+          repeat: safe
+        retry: { attempts: 3, backoff: fixed, initial: 10s }   # Connect answers 409 during a rebalance
+  - title: Let the tasks work
+    pause: parameters.settle_time
+  - id: list_again
+    title: Read the state of the connectors again
+    request: *list
+    max_output: 4MiB
+  - title: They are running
+    ensure: cel.bind(listing, steps.list_again.result.json, failed.all(c, parts.all(p, p.state == 'RUNNING')))
+    else: >-
+      The connectors ${{ failed }} of ${{ cluster.name }} were restarted, but are not all running. Fix the cause first:
+      ${{ cel.bind(listing, steps.list_again.result.json, errors) }}
+  - finish:
+      outcome: succeeded
+      message: >-
+        The connectors ${{ failed }} of ${{ cluster.name }} are running again. They had failed with:
+        ${{ cel.bind(listing, steps.list.result.json, errors) }}
