@@ -475,7 +475,7 @@ let package = Package(
         tests("CELExpressionsTests", ["CELExpressions"]),
         tests(
             "MonitoringTests",
-            ["CELExpressions", "CronCalendar", "Monitoring", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary", "TestSupport"]
+            ["CELExpressions", "CronCalendar", "Monitoring", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
         ),
         tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),
         tests(

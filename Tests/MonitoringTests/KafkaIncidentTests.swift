@@ -6,7 +6,6 @@ import Monitoring
 import RunPlan
 import RunTestSupport
 import RunVocabulary
-import TestSupport
 import Testing
 
 /// The triggers of the built-in Kafka runbooks together: each incident starts one of them.
@@ -35,7 +34,12 @@ import Testing
             "restart_service", "cascade_failure", "kraft_quorum_loss", "under_replicated_partitions", "broker_disk_full",
             "consumer_lag", "replace_broker_disk", "recover_offline_partitions", "restore_preferred_leaders",
             "clear_reassignment", "abort_hanging_transaction",
-        ].map { try PlanFixture.plan(String(contentsOfFile: "\(Repository.root)/runbooks/\($0).yaml", encoding: .utf8)) }
+        ].map { name in
+            let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../runbooks/\(name).yaml")
+            var plan = try PlanFixture.plan(String(contentsOf: file, encoding: .utf8))
+            #expect(plan.settle(["one_runbook_per_incident": "true"]).isEmpty)
+            return plan
+        }
     }
 
     private static let fallout = ["offline_partitions", "lagging_group"]
@@ -73,7 +77,7 @@ import Testing
         var fixture = MonitorFixture(
             try Self.plans.get(),
             inventory: Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: []),
-            parameters: Self.defaults,
+            parameters: { Dictionary(uniqueKeysWithValues: $0.parameters.map { ($0.name, $0.defaultValue) }).compactMapValues { $0 } },
             down: incident.down.map { NodeName($0) }
         )
         for broker in brokers {
@@ -86,13 +90,5 @@ import Testing
         fixture.wait(.minutes(incident.minutes))
         #expect(fixture.launches.map(\.plan.runbook) == [incident.runbook].compactMap { $0 })
         #expect(fixture.notified.filter { !$0.contains("'\(incident.runbook ?? "no runbook")'") } == [])
-    }
-
-    private static func defaults(of plan: Plan) -> [String: Fact] {
-        var values = Dictionary(uniqueKeysWithValues: plan.parameters.map { ($0.name, $0.defaultValue) }).compactMapValues { $0 }
-        if let name = values.keys.first(where: { $0.hasSuffix("one_runbook_per_incident") }) {
-            values[name] = .bool(true)
-        }
-        return values
     }
 }
