@@ -258,6 +258,11 @@ cases:
     timeline: [{ at: 40s, start: kafka2 }, { at: 5m, cut: kafka3 }]
     expect: { outcome: escalated, path: [..., let_records_go, escalate, ...] }
 
+  - case: a broker that exits at start is reported at once
+    answers: [{ ssh: has-room, on: kafka2, from: 1m2s, stdout: "82 % used\n" }]
+    timeline: [{ at: 1m35s, kill: kafka2 }]
+    expect: { outcome: escalated, path: [..., start_broker, it_takes_connections, escalate, ...], ends_within: 1m }
+
 cannot_be_walked:
   - { step: give_up_reserves, on: skipped, because: is_any_full leads here only if a disk is full }
   - { step: start_brokers, on: [skipped, refused], because: down_or_not leads here only if a port is known to be closed }

@@ -201,6 +201,11 @@ cases:
     cluster: { brokers: 0 }
     expect: { outcome: failed, path: [look], notices: [{ severity: critical, says: Failed at 'Check every broker }] }
 
+  - case: a broker that runs and never serves stops the recovery
+    timeline: [{ at: 1s, kill: [kafka1, kafka2] }]
+    durations: { start_broker: 1h }
+    expect: { outcome: escalated, path: [..., broker_recovers, escalate], commands: [{ kafka1: start kafka }], ends_after: 5m }
+
 cannot_be_walked:
   - { step: recover_brokers, on: skipped, because: it follows a probe that found a broker down }
   - { step: broker_recovers, on: refused, because: its targets are nodes that are known to have been down }

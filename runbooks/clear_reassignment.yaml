@@ -49,6 +49,7 @@ triggers:
     cooldown: 1h
     limit: 3 per 24h
 autonomy: approve
+fresh: 3s
 deadline: 2h
 locks: [reassignment]
 
@@ -158,8 +159,10 @@ steps:
         wait: { targets: live, kafka: { ask: [throttles] }, until: "!result.throttled" }
         timeout: 1m
     else:
-      - when: before.reassigning == 0
-        finish: { outcome: not_needed, message: "no partition is being moved, and no broker is throttled" }
+      - title: Was nothing cancelled either?
+        if: before.reassigning == 0
+        then:
+          - finish: { outcome: not_needed, message: "no partition is being moved, and no broker is throttled" }
   - finish:
       outcome: succeeded
       message: >-

@@ -151,7 +151,7 @@ steps:
           severity: warning
           escalate: >-
             Group ${{ parameters.group }} is ${{ first_lag }} records behind, but the configuration has no host with the
-            role 'consumer'. Ask the group's owner to investigate. ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
+            role 'consumer' for it. Ask the group's owner to investigate. ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
       - id: do_they_run
         title: Check whether the consumer service is running
         probe: { targets: hosts, ssh: &is_active { command: [systemctl, is-active, "${{ parameters.unit }}"] } }

@@ -108,6 +108,7 @@ steps:
       command:
         - sh
         - -c
+        # selfheal: allow RB0404 because two approvers have seen the partitions and their loss
         - >-
           cat | "$1/kafka-leader-election.sh" --bootstrap-server "$2" ${3:+--admin.config "$3"}
           --election-type unclean --path-to-json-file /dev/stdin

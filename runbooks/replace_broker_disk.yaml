@@ -140,14 +140,15 @@ steps:
     timeout: 1m
   - title: The same partitions are offline
     ensure: steps.assess_again.results.all(r, r.offline == before.offline && r.unrecoverable_partitions == before.unrecoverable_partitions)
+  # selfheal: allow RB0420 because the directory is empty
   - id: format
     title: Format the empty directories
     when: size(controllers) > 0
     run:
       targets: broker
-      # selfheal: allow RB0404 because the other directories of the broker keep their data, and an approver has seen the empty one
       script: |
         set -euf
+        # selfheal: allow RB0404 because the broker's other directories keep their data, and an approver has seen the empty one
         "$BIN/kafka-storage.sh" format --ignore-formatted --cluster-id="$CLUSTER" --config "$SERVER_CONFIG"
         # The broker must be able to rewrite what root has created.
         [ "$(id -u)" = 0 ] || exit 0

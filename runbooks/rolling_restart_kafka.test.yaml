@@ -118,5 +118,10 @@ cases:
           path: [..., "roll[0]/clients_are_served", escalate]
           commands: [{ kafka2: restart kafka }]
 
+  - case: topics with one replica are named before the first restart
+    answers: [{ kafka: { single_replica_topics: [logs, scratch] } }]
+    expect: { outcome: succeeded, notices: [{ severity: warning, says: "[logs, scratch]" }, ...] }
+
 cannot_be_walked:
   - { step: roll, on: [skipped, refused], because: is_it_whole leads here only if the controller is known }
+  - { step: warn_of_single_replicas, on: refused, because: a broker that reports its replication also lists these topics }

@@ -191,6 +191,10 @@ cases:
     cluster: { brokers: 0 }
     expect: { outcome: failed, path: [look], commands: [] }
 
+  - case: a broker that exits at start is reported at once
+    timeline: [{ at: 1s, kill: kafka2 }, { at: 3m36s, kill: kafka2 }]
+    expect: { outcome: escalated, path: [..., start_broker, it_takes_connections, escalate], ends_within: 4m }
+
 cannot_be_walked:
   - { step: complaints, on: refused, because: "without brokers, the step look is refused first" }
   - { step: complaints_again, on: refused, because: "without brokers, the step look is refused first" }

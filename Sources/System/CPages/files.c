@@ -281,6 +281,9 @@ static const cpages_file files[] = {
 {"examples/incidents/wikimedia_2023_restarted_for_ever.yaml", (const unsigned char[]){
 #embed "../../../examples/incidents/wikimedia_2023_restarted_for_ever.yaml" suffix(,)
 0}},
+{"runbooks/abort_hanging_transaction.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/abort_hanging_transaction.test.yaml" suffix(,)
+0}},
 {"runbooks/abort_hanging_transaction.yaml", (const unsigned char[]){
 #embed "../../../runbooks/abort_hanging_transaction.yaml" suffix(,)
 0}},
@@ -314,6 +317,9 @@ static const cpages_file files[] = {
 {"runbooks/certificate_expiry.yaml", (const unsigned char[]){
 #embed "../../../runbooks/certificate_expiry.yaml" suffix(,)
 0}},
+{"runbooks/clear_reassignment.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/clear_reassignment.test.yaml" suffix(,)
+0}},
 {"runbooks/clear_reassignment.yaml", (const unsigned char[]){
 #embed "../../../runbooks/clear_reassignment.yaml" suffix(,)
 0}},
@@ -328,6 +334,9 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/cruise_control_rebalance.yaml", (const unsigned char[]){
 #embed "../../../runbooks/cruise_control_rebalance.yaml" suffix(,)
+0}},
+{"runbooks/drain_broker.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/drain_broker.test.yaml" suffix(,)
 0}},
 {"runbooks/drain_broker.yaml", (const unsigned char[]){
 #embed "../../../runbooks/drain_broker.yaml" suffix(,)
@@ -398,6 +407,9 @@ static const cpages_file files[] = {
 {"runbooks/reboot_host.yaml", (const unsigned char[]){
 #embed "../../../runbooks/reboot_host.yaml" suffix(,)
 0}},
+{"runbooks/recover_offline_partitions.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/recover_offline_partitions.test.yaml" suffix(,)
+0}},
 {"runbooks/recover_offline_partitions.yaml", (const unsigned char[]){
 #embed "../../../runbooks/recover_offline_partitions.yaml" suffix(,)
 0}},
@@ -407,8 +419,14 @@ static const cpages_file files[] = {
 {"runbooks/redis_failover.yaml", (const unsigned char[]){
 #embed "../../../runbooks/redis_failover.yaml" suffix(,)
 0}},
+{"runbooks/replace_broker_disk.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/replace_broker_disk.test.yaml" suffix(,)
+0}},
 {"runbooks/replace_broker_disk.yaml", (const unsigned char[]){
 #embed "../../../runbooks/replace_broker_disk.yaml" suffix(,)
+0}},
+{"runbooks/restart_connect_tasks.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/restart_connect_tasks.test.yaml" suffix(,)
 0}},
 {"runbooks/restart_connect_tasks.yaml", (const unsigned char[]){
 #embed "../../../runbooks/restart_connect_tasks.yaml" suffix(,)
@@ -431,8 +449,14 @@ static const cpages_file files[] = {
 {"runbooks/restart_service.yaml", (const unsigned char[]){
 #embed "../../../runbooks/restart_service.yaml" suffix(,)
 0}},
+{"runbooks/restore_preferred_leaders.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/restore_preferred_leaders.test.yaml" suffix(,)
+0}},
 {"runbooks/restore_preferred_leaders.yaml", (const unsigned char[]){
 #embed "../../../runbooks/restore_preferred_leaders.yaml" suffix(,)
+0}},
+{"runbooks/rolling_restart_controllers.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/rolling_restart_controllers.test.yaml" suffix(,)
 0}},
 {"runbooks/rolling_restart_controllers.yaml", (const unsigned char[]){
 #embed "../../../runbooks/rolling_restart_controllers.yaml" suffix(,)

@@ -334,6 +334,8 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0647.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0650.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0665.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0680.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0690.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0700.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0701.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0702.md" suffix(, 0,)

@@ -273,7 +273,7 @@ struct KnownCommand: Hashable, Sendable {
         case "kafka-delete-records": return (.wipes, nil)
         case "kafka-leader-election":
             return rest.contains { ["unclean", "--election-type=unclean"].contains($0.lowercased()) }
-                ? (.wipes, "unclean") : nil
+                ? (.movesData, "unclean") : nil
         case "kafka-consumer-groups":
             return rest.contains("--reset-offsets") && rest.contains("--execute")
                 ? (.movesData, "--reset-offsets") : nil

@@ -1,0 +1,51 @@
+# yaml-language-server: $schema=../schemas/test.schema.json
+tests: recover_offline_partitions.yaml
+
+given:
+  cluster: { brokers: 3, controllers: 3 }
+  answers:
+    - kafka: { offline: 1, election_plan: &plan '{"partitions":[{"topic":"orders","partition":3}]}', election_losses: &loss ["orders-3: broker 2 ends at offset 1200"] }
+  people: { ada: { roles: sre, after: 2m }, lin: { roles: kafka_owner, after: 3m } }
+  durations: { start_broker: 20s, stop_broker: 10s, catch_up: 20s, election: 500ms, command: 500ms, probe: 10ms, notice: 200ms }
+  start: { at: 10s }
+
+cases:
+  - case: two approvers see the loss, and the election is held
+    answers: [{ kafka: { offline: 0 }, from: 3m15s }]
+    expect:
+      outcome: succeeded
+      path: [..., accept_loss, assess_again, ..., elect, ...]
+      notices: [{ severity: warning, says: broker 2 ends at offset 1200 }]
+
+  - case: no election is needed
+    table:
+      - { row: no partition is offline, answers: [{ kafka: { offline: 0 }, from: 1s }] }
+      - { row: they return during the approval, answers: [{ kafka: { offline: 0 }, from: 1m }] }
+    expect: { outcome: not_needed, commands: [] }
+
+  - case: no election is held
+    table:
+      - { row: with one approval, people: { lin: { answer: never } } }
+      - { row: after a denial, people: { lin: { answer: deny } } }
+      - row: if the loss has changed
+        answers: [{ kafka: { offline: 1, election_plan: *plan, election_losses: ["orders-3: broker 3 ends at offset 90"] }, from: 1m }]
+        expect: { reason: changed during the approval }
+      - row: without a live replica
+        answers: [{ kafka: { offline: 1, unrecoverable_partitions: [logs-0] }, from: 1s }]
+        expect: { reason: no live broker has a replica of }
+      - { row: without a quorum, timeline: [{ at: 1s, kill: [controller1, controller2] }] }
+      - { row: if the quorum is lost during the approval, timeline: [{ at: 1m, kill: [controller1, controller2] }] }
+      - { row: without a broker, timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }] }
+    expect: { outcome: escalated, commands: [] }
+
+  - case: partitions that stay offline are reported
+    table:
+      - { row: the tool fails, commands: [{ step: elect, fails: always }] }
+      - { row: the tool hangs, commands: [{ step: elect, hangs: always }] }
+      - { row: no leader appears, expect: { path: [..., have_leaders, escalate] } }
+      - row: one has no live replica
+        answers:
+          - { kafka: { offline: 2, election_plan: *plan, election_losses: *loss }, from: 1s }
+          - { kafka: { offline: 1, offline_partitions: [logs-0] }, from: 3m15s }
+        expect: { reason: "still offline: [logs-0]" }
+    expect: { outcome: escalated }
