@@ -210,9 +210,9 @@ cases:
   - case: the hosts of another group are left alone
     cluster: { nodes: { billing1: { labels: { group: audit } }, billing2: { labels: { group: audit } } } }
     answers: [{ ssh: group-state, from: 1s, exit_status: 1 }]
-    expect: { outcome: escalated, commands: [], avoids: [do_they_run] }
+    expect: { outcome: escalated, commands: [], avoids: [start_consumers] }
 
 cannot_be_walked:
   - { step: restart_consumers, on: skipped, because: any_hosts leads here only if there is a host }
   - { step: start_consumers, on: skipped, because: down_or_shut_out leads here only if a consumer is down }
-  - { step: do_they_run, on: refused, because: the run has checked that the group has a host }
+  - { step: do_they_run, on: refused, because: it is skipped if the group has no host }

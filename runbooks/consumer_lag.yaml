@@ -144,6 +144,11 @@ steps:
   - title: Is the group empty?
     if: steps.who_is_in_it.results.all(r, is_no)
     then:
+      - id: do_they_run
+        title: Check whether the consumer service is running
+        when: size(hosts) > 0
+        probe: { targets: hosts, ssh: &is_active { command: [systemctl, is-active, "${{ parameters.unit }}"] } }
+        timeout: 10s
       - &has_hosts
         title: The configuration lists the group's hosts
         ensure: size(hosts) > 0
@@ -152,10 +157,6 @@ steps:
           escalate: >-
             Group ${{ parameters.group }} is ${{ first_lag }} records behind, but the configuration has no host with the
             role 'consumer' for it. Ask the group's owner to investigate. ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
-      - id: do_they_run
-        title: Check whether the consumer service is running
-        probe: { targets: hosts, ssh: &is_active { command: [systemctl, is-active, "${{ parameters.unit }}"] } }
-        timeout: 10s
       - title: The service is not running everywhere
         ensure: "!steps.do_they_run.results.all(r, is_yes)"
         else:
