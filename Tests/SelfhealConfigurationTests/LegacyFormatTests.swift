@@ -210,7 +210,7 @@ private struct Example {
     private static let results: [String: (isUsed: Bool, codes: [UInt16])] = [
         "local development": (true, []),
         "installed template": (true, []),
-        "inside a ConfigMap": (true, []),
+        "inside a ConfigMap": (true, [570]),
         "smallest development": (false, [103]),
         "staging": (true, []),
         "production without its name": (false, [584]),

@@ -88,7 +88,8 @@ extension ObjectGraph {
     }
 
     fileprivate func elements(of value: JavaValue) -> [JavaValue]? {
-        switch self[value] {
+        let view = self.object(value).flatMap { $0.className == "java.util.Collections$UnmodifiableList" ? $0 : nil }
+        switch self[view?["list"] ?? value] {
         case .array(let elements): return elements
         case .object(let list) where list.className == "java.util.ArrayList": return list.extraValues
         case .object(let list) where list.className == "java.util.Arrays$ArrayList":

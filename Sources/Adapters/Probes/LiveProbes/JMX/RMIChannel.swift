@@ -153,7 +153,7 @@ extension RMIFailure {
         case .refused: self = .socket(.refused)
         case .timedOut: self = .socket(.timedOut(phase: .reply))
         case .cancelled: self = .socket(.cancelled)
-        default: self = .encryption(error.message)
+        default: self = .encryption(error.message.replacing("https://", with: ""))
         }
     }
 }
