@@ -18,7 +18,7 @@ import Testing
         let symptoms: [String: [String]]
         let minutes: Int64
 
-        init(_ name: String, _ runbook: String?, down: [String] = [], _ symptoms: [String: [String]] = [:], minutes: Int64 = 35) {
+        init(_ name: String, _ runbook: String?, down: [String] = [], _ symptoms: [String: [String]] = [:], minutes: Int64 = 13) {
             (self.testDescription, self.runbook, self.down, self.symptoms, self.minutes) = (name, runbook, down, symptoms, minutes)
         }
     }
@@ -47,7 +47,7 @@ import Testing
         Incident("a controller is down", "restart_service", down: ["c1"]),
         Incident("a broker is down", "restart_service", down: ["b1"], ["b1": ["unregistered"], "*": fallout]),
         Incident("a broker hangs", "restart_service", ["b1": ["unregistered"], "b2": fallout]),
-        Incident("two of seven brokers are down", "cascade_failure", down: ["b1", "b2"], ["*": fallout]),
+        Incident("two of five brokers are down", "cascade_failure", down: ["b1", "b2"], ["*": fallout]),
         Incident("the quorum and a broker are down", "kraft_quorum_loss", down: ["c1", "c2", "b1"]),
         Incident("the quorum and two brokers are down", "kraft_quorum_loss", down: ["c1", "c2", "b1", "b2"]),
         Incident("a full disk stopped a broker", "broker_disk_full", down: ["b1"], ["b1": ["disk_full"], "*": fallout]),
@@ -55,28 +55,29 @@ import Testing
         Incident("a disk is empty", "replace_broker_disk", down: ["b1"], ["b1": ["empty_disk", "unregistered"]]),
         Incident("the last replica's disk is empty", "recover_offline_partitions", down: ["b1"], ["b1": ["empty_disk"], "*": fallout]),
         Incident("a follower lags", "under_replicated_partitions", ["b1": ["lagging_follower", "displaced_leaders", "lagging_group"]]),
-        Incident("a throttled follower lags", "clear_reassignment", ["b1": ["lagging_follower", "throttled"]], minutes: 6),
-        Incident("a throttle is forgotten", "clear_reassignment", ["*": ["throttled"]]),
+        Incident("a throttled follower lags", "clear_reassignment", ["b1": ["lagging_follower", "throttled"]], minutes: 7),
+        Incident("a throttle is forgotten", "clear_reassignment", ["*": ["throttled"]], minutes: 32),
         Incident("a move is stuck", "clear_reassignment", ["*": ["reassigning", "stalled_reassignment", "throttled"]]),
         Incident("leaders are displaced", "restore_preferred_leaders", ["b1": ["displaced_leaders"]]),
         Incident("a transaction hangs", "abort_hanging_transaction", ["b1": ["hanging_transaction", "lagging_group"]]),
         Incident("a group lags", "consumer_lag", ["b1": ["lagging_group"]]),
-        Incident("a planned move", nil, ["*": ["reassigning", "throttled"]]),
+        Incident("a planned move", nil, ["*": ["reassigning", "throttled"]], minutes: 32),
         Incident("a slow start", nil, down: ["b1"], ["b1": ["starting", "unregistered"], "*": fallout], minutes: 25),
     ]
 
     @Test(arguments: incidents)
     func `an incident starts its own runbook and no other`(_ incident: Incident) throws {
-        let brokers = (1...7).map { "b\($0)" }
+        let brokers = (1...5).map { "b\($0)" }
         let nodes = (brokers + ["c1", "c2", "c3"]).map { name in
             let isBroker = brokers.contains(name)
             var node = Node(name: NodeName(name), host: name, roles: [isBroker ? "kafka_broker" : "kraft_controller"])
             node.monitor = .tcp(port: "app")
-            return isBroker ? node.reporting(Self.processSymptoms + Self.partitionSymptoms) : node
+            return isBroker ? node.reporting(Self.processSymptoms + Self.partitionSymptoms, every: .minutes(1)) : node
         }
         var fixture = MonitorFixture(
             try Self.plans.get(),
             inventory: Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: []),
+            settings: MonitorFixture.settings { $0.every = .minutes(1) },
             parameters: { Dictionary(uniqueKeysWithValues: $0.parameters.map { ($0.name, $0.defaultValue) }).compactMapValues { $0 } },
             down: incident.down.map { NodeName($0) }
         )

@@ -6,10 +6,10 @@ import RunPlan
 import RunVocabulary
 
 extension Node {
-    /// Returns the node with a monitor named `symptoms`, which the fixture answers every 20 seconds.
-    func reporting(_ names: [String]) -> Node {
+    /// Returns the node with a monitor named `symptoms`, which the fixture answers.
+    func reporting(_ names: [String], every interval: Milliseconds = .seconds(20)) -> Node {
         let unused = Expression(CELExpression.parse("false").0!, place: Place(line: 1, column: 1))
-        var monitor = NodeMonitor(name: "symptoms", probe: .tcp(port: "app"), every: .seconds(20))
+        var monitor = NodeMonitor(name: "symptoms", probe: .tcp(port: "app"), every: interval)
         monitor.symptoms = names.map { Symptom(name: $0, value: unused) }
         var node = self
         node.symptomMonitors = [monitor]

@@ -23,6 +23,8 @@ package final class SSHProbeRunner: Sendable {
 
     package struct Problem: Error {
         package let message: String
+        /// The bytes of standard output that arrived before the command was given up.
+        package var outputCount = 0
     }
 
     private struct Key: Hashable {
@@ -80,11 +82,11 @@ package final class SSHProbeRunner: Sendable {
             )
         case .timedOut, .stopped, .signalled:
             self.remember(nil, for: key)
-            throw Problem(message: timedOut)
+            throw Problem(message: timedOut, outputCount: result.standardOutput.head.count)
         case .notStarted(let reason), .unknown(let reason):
             self.remember(result.session ?? program.previous, for: key)
             let isLate = result.session != nil && ContinuousClock.now >= deadline
-            throw Problem(message: isLate ? "\(timedOut); the host kills it" : reason)
+            throw Problem(message: isLate ? "\(timedOut); the host kills it" : reason, outputCount: result.standardOutput.head.count)
         }
     }
 
