@@ -96,7 +96,7 @@ cases:
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
     expect:
       outcome: succeeded
-      path: [look, ..., announce_start, ..., look_again, ..., recover_brokers, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, validate_cluster, ...]
+      path: [look, ..., announce_start, ..., look_again, ..., recover_brokers, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., validate_cluster, ...]
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }, { kafka4: start kafka }]
       notices: [{ severity: critical, says: conservative recovery }, { severity: info, says: has recovered }]
       # Includes three pauses of two minutes.
@@ -206,7 +206,14 @@ cases:
     durations: { start_broker: 1h }
     expect: { outcome: escalated, path: [..., broker_recovers, escalate], commands: [{ kafka1: start kafka }], ends_after: 5m }
 
+  - case: a broker with an empty disk is not started, and the others are
+    cluster: { brokers: { kafka1: { labels: { log_dirs: /var/lib/kafka } } } }
+    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
+    answers: [{ ssh: has-empty-directory }]
+    expect: { outcome: escalated, reason: replace_broker_disk, commands: [{ kafka2: start kafka }, { kafka3: start kafka }] }
+
 cannot_be_walked:
   - { step: recover_brokers, on: skipped, because: it follows a probe that found a broker down }
   - { step: broker_recovers, on: refused, because: its targets are nodes that are known to have been down }
   - { step: broker_catches_up, on: refused, because: its targets are nodes that are known to have been down }
+  - { step: find_empty_disks, on: refused, because: its 'when' has found a broker with the label }

@@ -138,13 +138,31 @@ steps:
 
   - title: Recover the brokers
     steps:
+      # An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
+      - id: find_empty_disks
+        title: Look for empty log directories
+        when: down.exists(b, 'log_dirs' in b.labels)
+        probe:
+          targets: down.filter(b, 'log_dirs' in b.labels)
+          ssh:
+            command:
+              - sh
+              - -c
+              - 'set -f; IFS=,; for directory in $1; do [ -e "$directory/meta.properties" ] || ! ls -- "$directory" || exit 0; done; exit 1'
+              - has-empty-directory
+              - ${{ target.labels.log_dirs }}
+        timeout: 20s
+      - title: Select the brokers with an empty disk, which are not started
+        set:
+          empty: "steps.find_empty_disks.succeeded ? steps.find_empty_disks.results.filter(r, r.exit_status == 0).map(r, r.target) : []"
       - title: Select the combined nodes that a controller majority needs
         set:
           first: >-
             cel.bind(voters, down.filter(b, 'kraft_controller' in b.roles),
-            size(voters) == 0 ? voters : voters.slice(0, math.greatest(0, size(voters) - spare_voters)))
+            size(voters) == 0 ? voters : voters.filter(b, !(b in empty))
+            .slice(0, math.least(size(voters) - size(voters.filter(b, b in empty)), math.greatest(0, size(voters) - spare_voters))))
       - title: Order the brokers that are down, those nodes first
-        set: { fallen: "down.sortBy(b, b.name).sortBy(b, !(b in first))" }
+        set: { fallen: "down.filter(b, !(b in empty)).sortBy(b, b.name).sortBy(b, !(b in first))" }
       - id: recover_brokers
         title: Start the brokers, one at a time
         for_each: { as: node, in: fallen }
@@ -157,8 +175,8 @@ steps:
             run: { targets: node, service: kafka, do: start }
             # A broker that starts without a quorum exits. The run also stops if another broker has failed since.
             require: >-
-              node in first ? brokers.filter(b, !(b in fallen)).all(b, b.answered)
-              : quorum_is_up && brokers.filter(b, !(b in fallen) || b in first || b.name < node.name).all(b, b.serving)
+              node in first ? brokers.filter(b, !(b in fallen + empty)).all(b, b.answered)
+              : quorum_is_up && brokers.filter(b, !(b in empty) && (!(b in fallen) || b in first || b.name < node.name)).all(b, b.serving)
             timeout: 2m
             retry: { attempts: 2, backoff: fixed, initial: 10s }
           - title: Can the broker serve yet?
@@ -191,6 +209,11 @@ steps:
 
   - title: Validate the cluster
     steps:
+      - title: No broker has an empty disk
+        ensure: size(empty) == 0
+        else: >-
+          ${{ empty }} of ${{ cluster.name }} were not started, because they have an empty log directory. Use runbook
+          replace_broker_disk. Brokers started: ${{ fallen }}
       - id: validate_cluster
         title: Wait until all brokers serve and all partitions are fully replicated
         wait:

@@ -194,7 +194,7 @@ cases:
   - case: an unreachable broker is not touched
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, cut: kafka3 }]
-    expect: { outcome: escalated, reason: "'Does the broker accept connections?' has no result", commands: [] }
+    expect: { outcome: escalated, reason: "'The broker hangs, and its host is reachable' has no result", commands: [] }
 
   - case: starting a broker does not work
     parameters: { node: kafka3 }
@@ -323,8 +323,28 @@ cases:
       path: [..., start_member]
       ends_after: 2h
 
+  - case: a broker with an empty disk is not started
+    cluster: { brokers: { kafka2: { labels: { log_dirs: /var/lib/kafka } } } }
+    parameters: { node: kafka2 }
+    timeline: [{ at: 1s, kill: kafka2 }]
+    answers: [{ ssh: has-empty-directory }]
+    expect: { outcome: escalated, reason: replace_broker_disk, avoids: [start_broker] }
+
+  - case: a broker that no longer accepts connections
+    parameters: { node: kafka2 }
+    timeline: [{ at: 1s, hang: kafka2 }]
+    probe_results: [{ step: look_at_brokers, on: kafka2, result: { problem: timed out } }]
+    table:
+      - row: is restarted after an approval if it hangs
+        answers: [{ kafka: { hung: true }, on: kafka2 }]
+        expect: { outcome: succeeded, path: [..., does_it_hang, ..., ask_about_broker, restart_broker, ...] }
+      - row: is left alone while the cluster lists it
+        answers: [{ kafka: { hung: false }, on: kafka2 }]
+        expect: { outcome: escalated, commands: [] }
+
 cannot_be_walked:
   - step: are_its_partitions_healthy
     on: unknown
     because: a simulated broker that serves also reports its partitions
   - { step: look_at_member, on: refused, because: two nodes cannot have one name }
+  - { step: find_empty_disks, on: refused, because: its 'when' has found a broker with the label }

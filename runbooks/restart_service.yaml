@@ -61,9 +61,9 @@ triggers:
     for: 1m
     cooldown: 10m
     limit: 6 per 24h
-  # A broker that hangs keeps its port open, and the cluster stops listing it.
+  # A broker that hangs accepts connections until its queue is full, and the cluster stops listing it.
   - for_each: { as: node, in: brokers }
-    condition: node.health == 'up' && has_symptom(node, 'unregistered') && quorum_is_up
+    condition: (has_symptom(node, 'hung') || node.health == 'up' && has_symptom(node, 'unregistered')) && quorum_is_up
     parameters: { node: node.name }
     for: 1m
     cooldown: 10m
@@ -101,6 +101,7 @@ steps:
       member: ensemble.filter(n, is_chosen)
       broker: brokers.filter(n, is_chosen)
       controller: controllers.filter(n, is_chosen && !('kafka_broker' in n.roles) && !(n in ensemble))
+      hangs: "false"
   - title: The node has a known service
     ensure: size(chosen) > 0
     else:
@@ -170,6 +171,16 @@ steps:
                       - finish: { outcome: escalated, message: *not_this_one }
                     if_unknown: continue
                 if_unknown: continue       # a hung broker does not answer, and its restart needs an approval
+            if_unknown:
+              - id: does_it_hang
+                title: Ask its host and the other brokers
+                probe: { targets: broker, kafka: { ask: [metadata, process] } }
+                timeout: 10s
+              - title: The broker hangs, and its host is reachable
+                ensure: steps.does_it_hang.results.all(r, r.hung)
+              - title: Treat it as a broker that runs
+                set: { hangs: "true" }
+                next: keep_evidence
 
   - id: keep_evidence
     title: Save diagnostics before a restart erases them
@@ -272,8 +283,25 @@ steps:
       - finish: *repaired
 
   - title: Is the broker down?
-    if: broker_is_down
+    if: "!hangs && broker_is_down"
     then:
+      # An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
+      - id: find_empty_disks
+        title: Look for empty log directories
+        when: broker.exists(b, 'log_dirs' in b.labels)
+        probe:
+          targets: broker.filter(b, 'log_dirs' in b.labels)
+          ssh:
+            command:
+              - sh
+              - -c
+              - 'set -f; IFS=,; for directory in $1; do [ -e "$directory/meta.properties" ] || ! ls -- "$directory" || exit 0; done; exit 1'
+              - has-empty-directory
+              - ${{ target.labels.log_dirs }}
+        timeout: 20s
+      - title: The broker has its data
+        ensure: "!steps.find_empty_disks.succeeded || steps.find_empty_disks.results.all(r, r.exit_status == 1)"
+        else: "${{ broker }} was not started: it has an empty log directory. Use runbook replace_broker_disk."
       # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
       - id: session_expires
         title: Wait until the cluster no longer lists the broker
@@ -300,9 +328,9 @@ steps:
         title: Restart a broker that is still responding?
         approve:
           message: |
-            ${{ chosen }} of ${{ cluster.name }} accepts connections but does not appear to be serving.
+            ${{ chosen }} of ${{ cluster.name }} is running but does not appear to be serving.
             It may be recovering its logs after an unclean shutdown, and a restart would start that over. Restart it anyway?
-            Probe result: ${{ steps.does_the_broker_serve.results.map(r, r.problem) }}
+            Probe result: ${{ (hangs ? steps.does_it_hang.results : steps.does_the_broker_serve.results).map(r, r.problem) }}
           from: [role:sre]
           timeout: 30m
           on_timeout: refused

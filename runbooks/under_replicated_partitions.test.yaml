@@ -195,6 +195,13 @@ cases:
     timeline: [{ at: 1s, kill: kafka2 }, { at: 3m36s, kill: kafka2 }]
     expect: { outcome: escalated, path: [..., start_broker, it_takes_connections, escalate], ends_within: 4m }
 
+  - case: a broker with an empty disk is not started
+    cluster: { brokers: { kafka2: { labels: { log_dirs: /var/lib/kafka } } } }
+    timeline: [{ at: 1s, kill: kafka2 }]
+    answers: [{ ssh: has-empty-directory }]
+    expect: { outcome: escalated, reason: replace_broker_disk, commands: [] }
+
 cannot_be_walked:
   - { step: complaints, on: refused, because: "without brokers, the step look is refused first" }
   - { step: complaints_again, on: refused, because: "without brokers, the step look is refused first" }
+  - { step: find_empty_disks, on: refused, because: its 'when' has found a broker with the label }

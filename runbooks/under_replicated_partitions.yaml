@@ -136,6 +136,23 @@ steps:
     then:
       - title: Select the broker
         set: { missed: "not_serving.map(r, r.target)" }
+      # An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
+      - id: find_empty_disks
+        title: Look for empty log directories
+        when: missed.exists(b, 'log_dirs' in b.labels)
+        probe:
+          targets: missed.filter(b, 'log_dirs' in b.labels)
+          ssh:
+            command:
+              - sh
+              - -c
+              - 'set -f; IFS=,; for directory in $1; do [ -e "$directory/meta.properties" ] || ! ls -- "$directory" || exit 0; done; exit 1'
+              - has-empty-directory
+              - ${{ target.labels.log_dirs }}
+        timeout: 20s
+      - title: The broker has its data
+        ensure: "!steps.find_empty_disks.succeeded || steps.find_empty_disks.results.all(r, r.exit_status == 1)"
+        else: "${{ missed }} was not started: it has an empty log directory. Use runbook replace_broker_disk."
       - id: keep_evidence
         title: Save diagnostics before the start
         run:

@@ -18,12 +18,20 @@ import Testing
         let symptoms: [String: [String]]
         let minutes: Int64
 
-        init(_ name: String, _ runbook: String?, down: [String] = [], _ symptoms: [String: [String]] = [:], minutes: Int64 = 13) {
-            (self.testDescription, self.runbook, self.down, self.symptoms, self.minutes) = (name, runbook, down, symptoms, minutes)
+        init(
+            _ name: String,
+            _ runbook: String?,
+            down: [String] = [],
+            _ symptoms: [String: [String]] = [:],
+            minutes: Int64 = 13
+        ) {
+            (self.testDescription, self.runbook, self.down, self.symptoms, self.minutes) = (
+                name, runbook, down, symptoms, minutes
+            )
         }
     }
 
-    private static let processSymptoms = ["starting", "unregistered", "disk_full", "empty_disk"]
+    private static let processSymptoms = ["starting", "unregistered", "hung", "disk_full", "empty_disk"]
     /// A broker that does not answer cannot report these.
     private static let partitionSymptoms = [
         "lagging_follower", "offline_directory", "offline_partitions", "displaced_leaders", "reassigning",
@@ -31,11 +39,14 @@ import Testing
     ]
     private static let plans = Result {
         try [
-            "restart_service", "cascade_failure", "kraft_quorum_loss", "under_replicated_partitions", "broker_disk_full",
+            "restart_service", "cascade_failure", "kraft_quorum_loss", "under_replicated_partitions",
+            "broker_disk_full",
             "consumer_lag", "replace_broker_disk", "recover_offline_partitions", "restore_preferred_leaders",
             "clear_reassignment", "abort_hanging_transaction",
         ].map { name in
-            let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../runbooks/\(name).yaml")
+            let file = URL(filePath: #filePath).deletingLastPathComponent().appending(
+                path: "../../runbooks/\(name).yaml"
+            )
             var plan = try PlanFixture.plan(String(contentsOf: file, encoding: .utf8))
             #expect(plan.settle(["one_runbook_per_incident": "true"]).isEmpty)
             return plan
@@ -50,12 +61,35 @@ import Testing
         Incident("two of five brokers are down", "cascade_failure", down: ["b1", "b2"], ["*": fallout]),
         Incident("the quorum and a broker are down", "kraft_quorum_loss", down: ["c1", "c2", "b1"]),
         Incident("the quorum and two brokers are down", "kraft_quorum_loss", down: ["c1", "c2", "b1", "b2"]),
-        Incident("a full disk stopped a broker", "broker_disk_full", down: ["b1"], ["b1": ["disk_full"], "*": fallout]),
-        Incident("a full directory is offline", "broker_disk_full", ["b1": ["disk_full", "offline_directory"], "*": fallout]),
+        Incident(
+            "a full disk stopped a broker",
+            "broker_disk_full",
+            down: ["b1"],
+            ["b1": ["disk_full"], "*": fallout]
+        ),
+        Incident(
+            "a full directory is offline",
+            "broker_disk_full",
+            ["b1": ["disk_full", "offline_directory"], "*": fallout]
+        ),
         Incident("a disk is empty", "replace_broker_disk", down: ["b1"], ["b1": ["empty_disk", "unregistered"]]),
-        Incident("the last replica's disk is empty", "recover_offline_partitions", down: ["b1"], ["b1": ["empty_disk"], "*": fallout]),
-        Incident("a follower lags", "under_replicated_partitions", ["b1": ["lagging_follower", "displaced_leaders", "lagging_group"]]),
-        Incident("a throttled follower lags", "clear_reassignment", ["b1": ["lagging_follower", "throttled"]], minutes: 7),
+        Incident(
+            "the last replica's disk is empty",
+            "recover_offline_partitions",
+            down: ["b1"],
+            ["b1": ["empty_disk"], "*": fallout]
+        ),
+        Incident(
+            "a follower lags",
+            "under_replicated_partitions",
+            ["b1": ["lagging_follower", "displaced_leaders", "lagging_group"]]
+        ),
+        Incident(
+            "a throttled follower lags",
+            "clear_reassignment",
+            ["b1": ["lagging_follower", "throttled"]],
+            minutes: 7
+        ),
         Incident("a throttle is forgotten", "clear_reassignment", ["*": ["throttled"]], minutes: 32),
         Incident("a move is stuck", "clear_reassignment", ["*": ["reassigning", "stalled_reassignment", "throttled"]]),
         Incident("leaders are displaced", "restore_preferred_leaders", ["b1": ["displaced_leaders"]]),
@@ -78,7 +112,11 @@ import Testing
             try Self.plans.get(),
             inventory: Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: []),
             settings: MonitorFixture.settings { $0.every = .minutes(1) },
-            parameters: { Dictionary(uniqueKeysWithValues: $0.parameters.map { ($0.name, $0.defaultValue) }).compactMapValues { $0 } },
+            parameters: {
+                Dictionary(uniqueKeysWithValues: $0.parameters.map { ($0.name, $0.defaultValue) }).compactMapValues {
+                    $0
+                }
+            },
             down: incident.down.map { NodeName($0) }
         )
         for broker in brokers {

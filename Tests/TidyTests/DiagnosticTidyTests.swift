@@ -73,6 +73,8 @@ import Testing
         let problems = checked.diagnostics.map { checked.file.render($0) }.joined(separator: "\n")
         #expect(checked.diagnostics == [], "\(problems)")
         #expect(checked.plan != nil)
-        #expect(!file.text.contains("# selfheal: allow"), "what we ship answers no warning with a comment")
+        // The purpose of these two is an unclean election and a format, each after an approval.
+        let mayAllow = ["recover_offline_partitions.yaml", "replace_broker_disk.yaml"].contains(name)
+        #expect(file.text.contains("# selfheal: allow") == mayAllow, "other runbooks must not silence a warning")
     }
 }

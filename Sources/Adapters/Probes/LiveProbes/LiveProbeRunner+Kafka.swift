@@ -36,6 +36,12 @@ extension LiveProbeRunner {
         }
         let port = node.kafkaPortName(asking: questions)
         let asksProcess = questions.contains(.process)
+        let earlyStatus = Task {
+            try await Task.sleep(for: timeout.duration - witnessTime.duration)
+            return asksProcess && isBroker
+                ? await self.process(of: node, in: inventory, by: start + timeout.duration).hasExited : nil
+        }
+        defer { earlyStatus.cancel() }
         async let isOpen = asksProcess ? self.askTCP(port, of: node, timeout)["open"] : nil
         let report = await probe.ask(asked, using: self.prober)
         early.cancel()
@@ -55,6 +61,11 @@ extension LiveProbeRunner {
             facts.addProblem(process.problem)
         } else if asksProcess, await isOpen == .bool(true) || report.answered == true {
             facts["exited"] = .bool(false)
+        }
+        if asksProcess, report.answered != nil || facts["registered"] == .bool(true) {
+            facts["hung"] = .bool(false)
+        } else if asksProcess, report.isSilent, facts["registered"] == .bool(false) {
+            facts["hung"] = (try? await earlyStatus.value).map { .bool(!$0) }
         }
         return facts
     }

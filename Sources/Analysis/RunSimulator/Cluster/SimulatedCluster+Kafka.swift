@@ -50,9 +50,12 @@ extension SimulatedCluster {
         {
             facts["registered"] = .bool(broker.isListed)
         }
-        // These two do not need an answer from the broker.
+        if facts["hung"] != nil, facts["answered"] == nil {
+            facts["hung"] = facts["registered"].map { .bool($0 == .bool(false)) }
+        }
+        // These do not need an answer from the broker.
         let script = self.answer(of: broker.name, to: .kafka(asked))?.facts ?? [:]
-        for name in ["registered"] + (asked.contains(.process) ? ["exited"] : []) {
+        for name in ["registered"] + (asked.contains(.process) ? ["exited", "hung"] : []) {
             facts[name] = script[name] ?? facts[name]
         }
         return facts
@@ -220,6 +223,6 @@ extension SimulatedCluster {
 
 extension SimulatedProcess {
     fileprivate func exitFacts(_ asked: [KafkaProbeSpec]) -> [String: Fact] {
-        asked.contains(.process) && !self.isCut ? ["exited": .bool(self.phase == .down)] : [:]
+        asked.contains(.process) && !self.isCut ? ["exited": .bool(self.phase == .down), "hung": .bool(false)] : [:]
     }
 }

@@ -124,8 +124,7 @@ package struct TriggerEvaluator: Hashable, Sendable {
 
     /// Describes the values that decide the condition of an instance, after a colon; empty if it is unknown.
     package func valuesText(of instance: Instance) -> String {
-        let symptoms = self.spans[instance] == nil ? nil : self.view.symptoms(of: self.trigger, instance)
-        return (symptoms ?? self.view.values(of: self.trigger, instance, in: self.context)).map { ": \($0)" } ?? ""
+        self.view.values(of: self.trigger, instance, in: self.context).map { ": \($0)" } ?? ""
     }
 
     /// Describes the values that make the condition false.

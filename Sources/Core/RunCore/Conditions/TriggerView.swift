@@ -157,15 +157,25 @@ struct TriggerView: Hashable, Sendable {
         self.take(known, known["health"], at: place)
     }
 
-    /// Describes the symptoms that the condition names and that the nodes of an instance have.
-    func symptoms(of trigger: PlanTrigger, _ instance: TriggerEvaluator.Instance) -> String? {
+    /// Describes the nodes of an instance that are not up, or that have a symptom which the condition names.
+    ///
+    /// It stands in for the values of a condition over symptoms, which has too many clauses to list.
+    private func findings(of trigger: PlanTrigger, _ instance: TriggerEvaluator.Instance) -> String {
         let snapshots = instance == TriggerEvaluator.whole ? self.snapshots : [self.snapshots[instance - 1]]
         let lines = snapshots.compactMap { snapshot in
-            let texts = snapshot.symptoms.filter { trigger.condition.text.contains($0.name) }.compactMap(\.text)
-            return texts.isEmpty ? nil : "\(snapshot.node.name) reports \(texts.joined(separator: " and "))"
+            let facts = Dictionary(uniqueKeysWithValues: zip(self.observed, snapshot.observedFact)).compactMapValues {
+                $0
+            }
+            let isDown = facts["health"].map { $0 == .string("down") } ?? (facts["serving"] == .bool(false))
+            let symptoms = snapshot.symptoms.filter { trigger.condition.text.contains($0.name) }.compactMap(\.text)
+            let parts =
+                (isDown ? ["is down"] : []) + (symptoms.isEmpty ? [] : ["reports \(symptoms.joined(separator: ", "))"])
+            return parts.isEmpty ? nil : "\(snapshot.node.name) \(parts.joined(separator: " and "))"
         }
         let more = lines.count > Self.listedNodeLimit ? ["and \(lines.count - Self.listedNodeLimit) more"] : []
-        return lines.isEmpty ? nil : (lines.prefix(Self.listedNodeLimit) + more).joined(separator: ", ")
+        return lines.isEmpty
+            ? "no node is down or reports a symptom that the trigger reads"
+            : (lines.prefix(Self.listedNodeLimit) + more).joined(separator: "; ")
     }
 
     private static let listedNodeLimit = 5
@@ -352,6 +362,9 @@ struct TriggerView: Hashable, Sendable {
 
     /// Describes the values that decide the condition of an instance.
     func values(of trigger: PlanTrigger, _ instance: TriggerEvaluator.Instance, in context: RunContext) -> String? {
+        guard !trigger.readsSymptoms else {
+            return self.findings(of: trigger, instance)
+        }
         var values = self.lists
         if let clauses = self.clauses, instance != TriggerEvaluator.whole {
             values.set(clauses.variable, to: self.snapshots[instance - 1].value)
@@ -363,6 +376,10 @@ struct TriggerView: Hashable, Sendable {
     ///
     /// With `for_each`, it describes the first node that meets the clauses about itself.
     func explanation(of trigger: PlanTrigger, in context: RunContext) -> String {
+        guard !trigger.readsSymptoms else {
+            let held = self.excused.isEmpty ? "" : "; held nodes fire no trigger"
+            return "the trigger is false: \(self.findings(of: trigger, TriggerEvaluator.whole))\(held)"
+        }
         var values = self.lists
         guard let clauses = self.clauses else {
             guard self.excused.isEmpty || context.verdict(on: trigger.condition, with: values) == .fails else {

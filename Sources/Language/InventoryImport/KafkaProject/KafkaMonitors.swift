@@ -16,6 +16,7 @@ enum KafkaMonitors {
               symptoms:
                 starting: "!result.answered && !result.exited"
                 unregistered: "!result.registered"
+                hung: result.hung
                 lagging_follower: result.lagging_replicas > result.offline_replicas
                 offline_directory: result.offline_replicas > 0
                 offline_partitions: result.offline > 0

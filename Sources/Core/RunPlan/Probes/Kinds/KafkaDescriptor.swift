@@ -36,6 +36,7 @@ extension ProbeDescriptor {
             ProbeField("moves", .list(.string), "The partitions that are being reassigned."),
             ProbeField("stalled_moves", .int, "Partitions that are being moved to a broker that is not alive."),
             ProbeField("exited", .bool, "Whether the port is closed and the node's service is not running."),
+            ProbeField("hung", .bool, "Whether the service runs, but the broker is silent and no longer listed."),
             ProbeField("throttled", .bool, "Whether this broker has a replication throttle of its own."),
             ProbeField(
                 "hanging_transactions",

@@ -15,7 +15,7 @@ extension KafkaProbeSpec {
         case .lag: ["lag_seconds", "lag_messages", "lag_group"]
         case .quorum: ["quorum_leader", "quorum_size", "synced_voters"]
         case .minISR: ["need_all_replicas"]
-        case .process: ["exited"]
+        case .process: ["exited", "hung"]
         case .throttles: ["throttled"]
         case .transactions: ["hanging_transactions"]
         case .moves: ["move_backlog"]
