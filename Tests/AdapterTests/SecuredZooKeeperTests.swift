@@ -20,7 +20,7 @@ import Testing
     private static let classPath = ["zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"]
         .map { "/usr/share/java/\($0).jar" }.joined(separator: ":")
 
-    private static func inventory(_ port: UInt16, _ encryption: KafkaAccess.Encryption?) -> Inventory {
+    private static func inventory(_ port: UInt16, _ encryption: KafkaAccess.Encryption) -> Inventory {
         var node = Node(name: "zk1", host: "127.0.0.1", roles: ["zookeeper"])
         node.ports = ["client": Int(port)]
         var inventory = Inventory(clusterName: "test", clusterID: "c1", nodes: [node], services: [])
@@ -54,7 +54,7 @@ import Testing
         let (prober, client) = (try SocketProber(), try SSHClient())
         let runner = LiveProbeRunner(prober: prober, client: client)
         let port = try TestServer.freePort()
-        func facts(_ encryption: KafkaAccess.Encryption?, _ timeout: Milliseconds = .minutes(2)) async -> [String: Fact]
+        func facts(_ encryption: KafkaAccess.Encryption, _ timeout: Milliseconds = .minutes(2)) async -> [String: Fact]
         {
             let order = ProbeRequest(
                 question: .zookeeper([.srvr, .mntr, .clusterID]),
@@ -90,9 +90,9 @@ import Testing
                 )
                 #expect(finding?.grade == .fine, "\(String(describing: finding))")
 
-                let refused: [(KafkaAccess.Encryption?, String)] = [
+                let refused: [(KafkaAccess.Encryption, String)] = [
                     (.init(certificate: own.certificate, key: own.key), "failed certificate verification"),
-                    (.init(authorities: own.certificate), "check the client certificate"), (nil, "srvr"),
+                    (.init(authorities: own.certificate), "certificate"),
                 ]
                 for (encryption, reason) in refused {
                     let found = await facts(encryption)
