@@ -82,7 +82,7 @@ struct Init: AsyncParsableCommand {
             project.tasks,
             under: "still to supply, in \(self.prefix)\(KafkaProject.sitePath), which has guesses:"
         )
-        Terminal.printMessage("next: \(self.place)run 'selfheal doctor', which checks these values")
+        Terminal.printMessage("next: \(self.place)supply these values and run 'selfheal doctor'")
     }
 
     // MARK: The cluster
