@@ -6,7 +6,7 @@
 # make test-failover KAFKA_HOME=DIR   fails over and back with real MirrorMaker and clients; select with CASES= (docs/kafka/mirrormaker.md)
 # make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/on-call/diagnose.md)
 # make test            runs every test, including those with real servers
-# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/get-started/lab.md)
+# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers, then the game day; select with MODES=, CASES= and FAULTS= (docs/kafka/game-day.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/get-started/install.md)
 # make package         builds the Debian package and the tarball in dist/; BINARY=FILE packages an existing release build
 # make test-release    runs the tests of the operators' commands against the release build
@@ -35,6 +35,7 @@
 export SWIFT ?= swift
 CASE ?= quorum
 SECONDS ?= 600
+COMMA = ,
 PREFIX ?= /usr/local
 RELEASE = .build-release/release/selfheal
 BINARY = $(RELEASE)
@@ -75,9 +76,16 @@ test: packages-test
 	SELFHEAL_INTEGRATION=1 scripts/test
 	scripts/test-deploy
 
-test-kafka: packages-demo
+# CASES selects among the cases and FAULTS among the game day's faults. Either one alone skips the other part.
+GAME_MODES = $(filter kraft zookeeper,$(or $(subst $(COMMA), ,$(MODES)),kraft zookeeper))
+test-kafka: packages-kafka
 	scripts/build --product selfheal
+ifneq ($(or $(CASES),$(if $(FAULTS),,all)),)
 	KAFKA_HOME='$(KAFKA_HOME)' MODES='$(MODES)' CASES='$(CASES)' scripts/test-kafka
+endif
+ifneq ($(and $(GAME_MODES),$(or $(FAULTS),$(if $(CASES),,all))),)
+	KAFKA_HOME='$(KAFKA_HOME)' MODES='$(GAME_MODES)' SEED='$(SEED)' JOBS='$(JOBS)' scripts/game-day $(FAULTS)
+endif
 
 check: packages-build
 	scripts/check
@@ -179,6 +187,6 @@ clean:
 	rm -rf .build .build-release .build-fuzz .build-package .build-image dist
 
 # The targets are listed explicitly because make does not apply pattern rules to phony targets.
-.PHONY: packages-build packages-demo packages-test packages-install packages-package packages-test-package packages-image
-packages-build packages-demo packages-mirrormaker packages-test packages-install packages-package packages-test-package packages-image: packages-%:
+.PHONY: packages-build packages-demo packages-kafka packages-test packages-install packages-package packages-test-package packages-image
+packages-build packages-demo packages-kafka packages-mirrormaker packages-test packages-install packages-package packages-test-package packages-image: packages-%:
 	scripts/packages $*
