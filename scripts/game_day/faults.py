@@ -1,4 +1,4 @@
-"""The twenty faults, the three harmless events, and the crash of a new cluster."""
+"""The twenty faults, the three harmless events, and two crashes of a new cluster."""
 
 import contextlib
 import os
@@ -448,10 +448,24 @@ class NewClusterCrash(TwoBrokersKilled):
     hits_new_cluster = True
 
 
+class NewClusterEmptyDisk(NewClusterCrash):
+    """All brokers of a new cluster killed, and one disk emptied.
+
+    If the empty broker starts first, it leads every partition, and the others truncate their logs to match.
+    """
+
+    name = "new-cluster-empty-disk"
+    incidents = 2
+
+    def inject(self) -> None:
+        self.lab.kill_brokers(*BROKERS)
+        self.lab.empty_disk(BROKERS[0])
+
+
 FAULTS: list[type[Fault]] = [
     *(BrokerKilled, BrokerFrozen, TwoBrokersKilled, AllBrokersKilled, BrokerExitsAtStart, BrokerCutOff),
     *(LaggingFollower, QuorumFollowerKilled, QuorumLeaderKilled, QuorumMajorityKilled),
     *(DiskNearlyFull, DiskFull, DiskEmptied, LastReplicaLost),
     *(DisplacedLeaders, ForgottenThrottle, MoveToLostBroker, HangingTransaction, ConsumerKilled, MirrorTaskFailed),
-    *(PlannedReassignment, SlowStart, Maintenance, NewClusterCrash),
+    *(PlannedReassignment, SlowStart, Maintenance, NewClusterCrash, NewClusterEmptyDisk),
 ]

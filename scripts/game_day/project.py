@@ -16,7 +16,7 @@ SHORTENED: dict[str, dict[str, object]] = {
     "zookeeper_quorum_loss": {"settle_time": "5s"},
     "kraft_quorum_loss": {"settle_time": "5s"},
     "under_replicated_partitions": {"lagging_for": "45s", "patience": "10s"},
-    "consumer_lag": {"lagging_for": "20s", "most": 1000, "window": "10s"},
+    "consumer_lag": {"lagging_for": "20s", "window": "10s"},
     "recover_offline_partitions": {"offline_for": "30s"},
     "restore_preferred_leaders": {"displaced_for": "1m"},
     "clear_reassignment": {"stalled_for": "30s", "throttled_for": "45s", "window": "10s"},
