@@ -121,13 +121,13 @@ extension IntegrationTests {
                 )
                 #expect(exited.output.contains("No readable meta.properties | INFO shutting down | INFO"), "\(exited)")
 
-                try await self.command("break", "cut", "--member", "kafka3")
+                try await self.command("break", "cut", "--member", "kafka2")
                 let end = ContinuousClock.now + Selfheal.timeLimit
                 var cut: Selfheal.Outcome
-                // On a busy machine the other brokers may miss the monitor's short timeout.
+                // The other broker needs a moment to notice.
                 repeat {
-                    cut = try await Selfheal.run(["probe", "monitors", "kafka3"] + configuration)
-                } while !cut.output.contains("the other brokers") && ContinuousClock.now < end
+                    cut = try await Selfheal.run(["probe", "monitors", "kafka2", "--timeout", "2s"] + configuration)
+                } while !cut.output.contains("no longer list it") && ContinuousClock.now < end
                 #expect(cut.output.contains("the other brokers no longer list it, and report"), "\(cut)")
                 #expect(!cut.output.contains(/health +(up|down)/), "\(cut)")
             }

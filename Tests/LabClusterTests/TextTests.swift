@@ -44,11 +44,13 @@ import Testing
                   zookeeper: { start: ["/tmp/lab/bin/service", zookeeper, start], \
                 stop: ["/tmp/lab/bin/service", zookeeper, stop], \
                 restart: ["/tmp/lab/bin/service", zookeeper, restart], \
-                status: ["/tmp/lab/bin/service", zookeeper, status] }
+                status: ["/tmp/lab/bin/service", zookeeper, status], \
+                logs: ["/tmp/lab/bin/service", zookeeper, logs] }
                   kafka: { start: ["/tmp/lab/bin/service", kafka, start], \
                 stop: ["/tmp/lab/bin/service", kafka, stop], \
                 restart: ["/tmp/lab/bin/service", kafka, restart], \
-                status: ["/tmp/lab/bin/service", kafka, status] }
+                status: ["/tmp/lab/bin/service", kafka, status], \
+                logs: ["/tmp/lab/bin/service", kafka, logs] }
                 people:
                   - { name: you, unix_user: "ada", roles: [sre] }
                   - { name: dana, roles: [sre] }

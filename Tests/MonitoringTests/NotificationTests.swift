@@ -76,6 +76,18 @@ import Testing
         #expect(watching.notes == [.health("n2", .unknown, problem: "Network is unreachable")])
     }
 
+    @Test func `an unreachable node is reported with its latest reason`() {
+        let settings = MonitorFixture.settings { $0.reportAfter = .minutes(1) }
+        var watching = MonitorFixture([], settings: settings, answers: ["n2": ["problem": .string("still listed")]])
+        watching.wait(.seconds(20))
+        watching.answer(["problem": .string("no longer listed")], from: "n2")
+        watching.wait(.minutes(2))
+        #expect(
+            watching.notified.contains { $0.hasPrefix("n2 is unreachable (no longer listed)") },
+            "\(watching.notified)"
+        )
+    }
+
     // An alert storm does not crowd out the notification that a remediation failed. Thirty alerts start in sequence,
     // each making the next one wait again, followed by a condition whose run did not help.
     @Test func `notifications about waiting do not crowd out those about failures`() throws {

@@ -64,7 +64,7 @@ import Testing
                 report
                     == {
                         var none = KafkaReport()
-                        none.problems = report.problems
+                        (none.problems, none.isSilent) = (report.problems, true)
                         return none
                     }()
             )

@@ -29,7 +29,7 @@ import Testing
               - { id: absent, when: "!\(found)", run: { local: true, command: [other], effect: reads } }
             """
         )
-        let report = try Prover(nodes: ["kafka_broker": 2]).report(on: plan)
+        let report = try Prover(faults: condition == "r.exited" ? 1 : 0, nodes: ["kafka_broker": 2]).report(on: plan)
         let text = report.text(of: plan, took: .seconds(1))
         #expect(report.isProved && report.warnings.isEmpty && report.untried.isEmpty, "\(text)")
     }

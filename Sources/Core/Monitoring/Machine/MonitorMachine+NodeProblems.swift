@@ -16,15 +16,28 @@ extension MonitorMachine {
             return self.closeNodeProblem(key, "\(node) is up again")
         }
         let known = self.problems.open[key]
-        let reason = facts.map(HealthModel.reason).flatMap { $0.isEmpty ? nil : " (\($0.prefix(200)))" } ?? ""
-        let summary = "\(node) is \(health == .down ? "down" : "unreachable")\(reason)"
-        self.problems.observe(key, health == .down ? .critical : .warning, summary)
+        self.problems.observe(key, health == .down ? .critical : .warning, Self.summary(of: node, health, facts))
         self.problems.open[key]?.nodes = [node]
         let hasWorsened = known?.severity == .warning && health == .down && known?.obstacle != nil
         if known == nil || known?.obstacle?.kind == .flapping || hasWorsened {
             self.problems.clearObstacle(of: key)
             self.problems.check(key, at: self.now + self.problems.delay)
         }
+    }
+
+    /// Keeps the reason for an unreachable node current, because other nodes take a while to notice its absence.
+    mutating func refreshUnreachable(_ node: NodeName, _ facts: [String: Fact]) {
+        let (key, summary) = (Problem.Key(.node, node.text), Self.summary(of: node, .unknown, facts))
+        if let known = self.problems.open[key], known.summary != summary, !self.flaps.flapping.contains(node),
+            HealthModel.health(in: facts) == .unknown
+        {
+            self.problems.open[key]?.summary = summary
+        }
+    }
+
+    private static func summary(of node: NodeName, _ health: HealthModel.Health, _ facts: [String: Fact]?) -> String {
+        let reason = facts.map(HealthModel.reason).flatMap { $0.isEmpty ? nil : " (\($0.prefix(200)))" } ?? ""
+        return "\(node) is \(health == .down ? "down" : "unreachable")\(reason)"
     }
 
     mutating func observeFlapping(_ node: NodeName, _ text: String) {

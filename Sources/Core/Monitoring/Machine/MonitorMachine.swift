@@ -487,6 +487,8 @@ package struct MonitorMachine: Hashable, Sendable {
             // The first result after a restart is no change if the node is up.
             if !self.isPassive, change != nil || health == .up && self.problems.keys[.node]?.isEmpty == false {
                 self.observeNode(node, facts)
+            } else if !self.isPassive, health == .unknown {
+                self.refreshUnreachable(node, facts)
             }
             if !self.held.isEmpty, self.held.see(node, self.health, at: self.now) {
                 hasSettledNodes = true
