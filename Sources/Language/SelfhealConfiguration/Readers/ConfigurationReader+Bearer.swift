@@ -58,30 +58,3 @@ extension ConfigurationReader {
         return KafkaAccess.Login(.oauthBearer, user: client.value, password: secret, token: source)
     }
 }
-
-extension Diagnostic {
-    fileprivate static func badTokenURL(at span: SourceSpan) -> Self {
-        self.error(
-            680,
-            "'token_url' must be an https:// URL without a user or password",
-            at: span,
-            help: "the client's secret is sent there, so http:// is accepted only for this machine"
-        )
-    }
-
-    fileprivate static func secondTokenSource(_ key: String, at span: SourceSpan) -> Self {
-        self.error(
-            680,
-            "'\(key)' cannot be used with 'token_command'",
-            at: span,
-            help: "take the token either from 'token_url' or from 'token_command'"
-        )
-    }
-
-    static func plainToken(at span: SourceSpan) -> Self {
-        var diagnostic = Self.plainPassword(at: span)
-        diagnostic.message = "the token is sent to the brokers unencrypted"
-        diagnostic.help = "add 'tls: true' if the listener supports it"
-        return diagnostic
-    }
-}
