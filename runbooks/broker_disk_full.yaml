@@ -42,7 +42,8 @@ define:
   applies_retention: r.serving && r.offline_replicas == 0
   log_dirs: "'log_dirs' in target.labels ? target.labels.log_dirs : parameters.data_folder"
   reserves: >-
-    [parameters.reserve] + ('log_dirs' in target.labels ? target.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [])
+    'log_dirs' in target.labels && parameters.reserve == '/var/lib/kafka/selfheal-reserve'
+    ? target.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [parameters.reserve]
   usage: r.target.name + ' ' + r.stdout.trim()
   largest: "steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout)"
 
@@ -154,7 +155,7 @@ steps:
                     echo "the reserve file $file does not exist"
                   fi
                 done
-              env: { RESERVE: "${{ reserves.distinct().join(',') }}" }
+              env: { RESERVE: "${{ reserves.join(',') }}" }
               effect: changes
               repeat: safe                     # deleting a file twice is harmless
             timeout: 1m

@@ -79,7 +79,7 @@ steps:
     title: Elect replicas that are out of sync, and lose records?
     approve:
       message: |
-        ${{ before.offline }} partitions of ${{ cluster.name }} are offline. An unclean election brings these back, and loses acknowledged records for good:
+        Offline partitions in ${{ cluster.name }}: ${{ before.offline }}. An unclean election brings these back, and loses acknowledged records for good:
         ${{ before.election_losses.join('\n') }}
         If a broker with an in-sync replica can return with its disk, deny this and start it: that loses nothing.
         Brokers with a problem: ${{ problems(steps.check.results) }}

@@ -124,7 +124,9 @@ extension MonitorMachine {
                 ? "no watched runbook has a condition on \(subject)"
                 : "no runbook of this cluster alone has a condition on \(subject); 'selfheal why' shows whether a failover will start"
         }
-        if let blind = runbooks.first(where: { !$0.silences.isEmpty }),
+        let blind = runbooks.filter { !$0.silences.isEmpty }
+        // A runbook that starts for single nodes is the one that would have healed it.
+        if let blind = blind.first(where: { $0.plan.triggers.contains { $0.forEach != nil } }) ?? blind.first,
             nodes.contains(where: { self.health(of: $0) == .unknown })
         {
             return "the trigger of '\(blind.name)' cannot be evaluated for a node that does not answer"

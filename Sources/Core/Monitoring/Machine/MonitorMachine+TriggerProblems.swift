@@ -191,7 +191,11 @@ extension MonitorMachine {
             let key = Problem.Key(.trigger, runbook: runbook.name, Self.unknownSubject)
             let unknown = runbook.scope.subtracting(runbook.excused).filter { self.health(of: $0) == .unknown }.sorted()
             // An unreachable node blocks only its own part of such a trigger, and has its own report.
-            let isPerNode = !unknown.isEmpty && runbook.plan.triggers.allSatisfy { $0.forEach != nil }
+            let isPerNode =
+                !unknown.isEmpty
+                && runbook.plan.triggers.allSatisfy {
+                    $0.forEach != nil || $0.readsSymptoms && !runbook.plan.isForMassFailure
+                }
             guard self.problems.open[key] == nil, !isPerNode else {
                 continue
             }
