@@ -115,7 +115,7 @@ class Trial:
                 changed, had_goal = time.time(), has_goal
             if time.time() - changed > (QUIET_AFTER_SUCCESS if has_goal else QUIET_AFTER_FAILURE):
                 return
-            pause(2 if is_healthy else 1)
+            pause(4 if is_healthy else 1)
 
     def _judge(self, began: float, injected: float) -> None:
         fault, result = self._fault, self._result
