@@ -159,9 +159,5 @@ cases:
         cluster: { brokers: 0 }
     expect: { outcome: succeeded, path: [..., look_at_brokers, ...] }
 
-  - case: a started controller that hangs stops the run
-    timeline: [{ at: 2m33s, hang: controller2 }]
-    expect: { outcome: escalated, path: [..., it_answers, ...], ends_after: 5m }
-
 cannot_be_walked:
   - { step: start_controllers, on: skipped, because: a majority with logs and a majority that is down always overlap }

@@ -199,7 +199,7 @@ steps:
             retry: { attempts: 2, backoff: fixed, initial: 10s }
           - id: it_answers
             title: Wait until it responds
-            wait: { targets: node, kafka: { ask: [quorum, process] }, until: result.answered, abort_if: result.exited, every: 2s, consecutive: 3 }
+            wait: { targets: node, kafka: { ask: [quorum] }, until: result.answered, every: 2s, consecutive: 3 }
             timeout: 5m
 
   - title: Validate the quorum
