@@ -10,13 +10,13 @@ given:
 
 cases:
   - case: a hanging transaction is aborted after an approval
-    answers: [{ kafka: { hanging_transactions: [] }, on: kafka2, from: 2m15s }]
+    answers: [{ kafka: &none { offline: 0 }, on: kafka2, from: 2m15s }]
     expect: { outcome: succeeded, commands: [{ kafka1: script }], notices: [..., { says: orders 3 1200 }] }
 
   - case: nothing is aborted
     table:
-      - { row: if none hangs, answers: [{ kafka: { hanging_transactions: [] }, on: kafka2, from: 1s }] }
-      - { row: if it ends during the approval, answers: [{ kafka: { hanging_transactions: [] }, on: kafka2, from: 1m }] }
+      - { row: if none hangs, answers: [{ kafka: *none, on: kafka2, from: 1s }] }
+      - { row: if it ends during the approval, answers: [{ kafka: *none, on: kafka2, from: 1m }] }
       - { row: that the approver has not seen, answers: [{ kafka: { hanging_transactions: [orders 3 1900] }, on: kafka2, from: 1m }] }
     expect: { outcome: not_needed, commands: [] }
 

@@ -208,7 +208,7 @@ cases:
     expect: { outcome: escalated }
 
   - case: the hosts of another group are left alone
-    cluster: { nodes: { billing1: { labels: { group: audit } }, billing2: { labels: { group: audit } } } }
+    cluster: { nodes: { billing1: &audit { roles: consumer, labels: { group: audit } }, billing2: *audit } }
     answers: [{ ssh: group-state, from: 1s, exit_status: 1 }]
     expect: { outcome: escalated, commands: [], avoids: [start_consumers] }
 

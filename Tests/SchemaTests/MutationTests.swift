@@ -26,6 +26,9 @@ import Testing
     /// Port names and runbook names may be any scalar.
     static let lenient: Set<String> = ["'port' is true", "'runbook' is true"]
 
+    /// The mutations that only the parser refuses: a schema's pattern does not apply to a boolean.
+    static let unmatched: Set<String> = ["'max_output' is true"]
+
     static let everyVerb = """
         runbook: every_verb
         title: All of it
@@ -151,7 +154,7 @@ import Testing
                 "round \(round), \(mutation.what): the schema alone says \(problems.prefix(2))"
             )
             #expect(
-                structural.isEmpty || !problems.isEmpty,
+                structural.isEmpty || !problems.isEmpty || Self.unmatched.contains(mutation.what),
                 "round \(round), \(mutation.what): the parser alone says \(structural)"
             )
         }
