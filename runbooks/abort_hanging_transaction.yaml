@@ -43,6 +43,8 @@ properties:
   - every_path: { notifies: oncall, unless: not_needed }
   - every_path: { ends_within: 2h5m }
   - possible: { ends: succeeded }
+assume:
+  nodes: { brokers: 1 }                    # each broker adds lists of transactions, and no other behaviour
 
 report_to: [oncall]
 if_failed: escalate

@@ -63,6 +63,8 @@ properties:
   - every_path: { notifies: oncall, unless: not_needed }
   - every_path: { ends_within: 5h }
   - possible: { ends: succeeded }
+assume:
+  begin: { brokers: [up] }                 # as the trigger requires
 
 report_to: [oncall]
 if_failed: escalate

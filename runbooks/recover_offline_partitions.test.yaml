@@ -4,7 +4,7 @@ tests: recover_offline_partitions.yaml
 given:
   cluster: { brokers: 3, controllers: 3 }
   answers:
-    - kafka: { offline: 1, election_plan: &plan '{"partitions":[{"topic":"orders","partition":3}]}', election_losses: &loss ["orders-3: broker 2 ends at offset 1200"] }
+    - kafka: { offline: 1, offline_partitions: [orders-3], election_plan: &plan '{"partitions":[{"topic":"orders","partition":3}]}', election_losses: &loss ["orders-3: broker 2 ends at offset 1200"] }
   people: { ada: { roles: sre, after: 2m }, lin: { roles: kafka_owner, after: 3m } }
   durations: { start_broker: 20s, stop_broker: 10s, catch_up: 20s, election: 500ms, command: 500ms, probe: 10ms, notice: 200ms }
   start: { at: 10s }
@@ -28,10 +28,10 @@ cases:
       - { row: with one approval, people: { lin: { answer: never } } }
       - { row: after a denial, people: { lin: { answer: deny } } }
       - row: if the loss has changed
-        answers: [{ kafka: { offline: 1, election_plan: *plan, election_losses: ["orders-3: broker 3 ends at offset 90"] }, from: 1m }]
+        answers: [{ kafka: { offline: 1, offline_partitions: [orders-3], election_plan: *plan, election_losses: ["orders-3: broker 3 ends at offset 90"] }, from: 1m }]
         expect: { reason: changed during the approval }
       - row: without a live replica
-        answers: [{ kafka: { offline: 1, unrecoverable_partitions: [logs-0] }, from: 1s }]
+        answers: [{ kafka: { offline: 1, offline_partitions: [orders-3], unrecoverable_partitions: [logs-0] }, from: 1s }]
         expect: { reason: no live broker has a replica of }
       - { row: without a quorum, timeline: [{ at: 1s, kill: [controller1, controller2] }] }
       - { row: if the quorum is lost during the approval, timeline: [{ at: 1m, kill: [controller1, controller2] }] }
@@ -45,7 +45,7 @@ cases:
       - { row: no leader appears, expect: { path: [..., have_leaders, escalate] } }
       - row: one has no live replica
         answers:
-          - { kafka: { offline: 2, election_plan: *plan, election_losses: *loss }, from: 1s }
+          - { kafka: { offline: 2, offline_partitions: [logs-0, orders-3], election_plan: *plan, election_losses: *loss }, from: 1s }
           - { kafka: { offline: 1, offline_partitions: [logs-0] }, from: 3m15s }
         expect: { reason: "still offline: [logs-0]" }
     expect: { outcome: escalated }

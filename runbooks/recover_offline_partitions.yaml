@@ -67,7 +67,7 @@ steps:
     probe: &assessment { targets: asked, kafka: { ask: [replication, election] } }
     timeout: 1m
   - title: Does every partition have a leader?
-    if: before.offline == 0
+    if: size(before.offline_partitions) == 0
     then:
       - finish: &online { outcome: not_needed, message: every partition has a leader }
   - title: An offline partition has a live replica
@@ -93,7 +93,7 @@ steps:
     probe: *assessment
     timeout: 1m
   - title: Have they come back?
-    if: after.offline == 0
+    if: size(after.offline_partitions) == 0
     then:
       - finish: *online
   - title: The loss is the one that was approved

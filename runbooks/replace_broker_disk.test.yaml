@@ -35,7 +35,7 @@ cases:
   - case: the broker is not started
     table:
       - row: while it could erase the last copy of a partition
-        answers: [{ kafka: { offline: 1, offline_partitions: [orders-3] } }]
+        answers: [{ kafka: { offline: 1, offline_partitions: [orders-3], election_losses: ["orders-3: broker 2 has a copy"] } }]
         expect: { reason: Run recover_offline_partitions first }
       - { row: if a partition goes offline during the approval, answers: [{ kafka: { offline: 1 }, from: 1m }] }
       - { row: if it has its data, answers: [{ ssh: has-empty-directory, exit_status: 1, from: 1s }], expect: { reason: restart_service } }

@@ -104,13 +104,13 @@ steps:
     probe: &assessment { targets: "others.slice(0, 1)", kafka: { ask: [replication, election] } }
     timeout: 1m
   - title: No offline partition has a copy that the start would erase
-    ensure: before.offline == size(before.unrecoverable_partitions)
+    ensure: size(before.election_losses) == 0
     else: >-
       ${{ parameters.node }} was not started: ${{ before.offline_partitions }} are offline. An empty broker could become
       their leader, and the remaining replicas would then be erased. Run recover_offline_partitions first.
 
   - title: Do partitions have no other copy?
-    if: before.offline > 0
+    if: size(before.unrecoverable_partitions) > 0
     then:
       - id: accept_loss
         title: Give up the partitions that have no other copy?
@@ -139,7 +139,9 @@ steps:
     probe: *assessment
     timeout: 1m
   - title: The same partitions are offline
-    ensure: steps.assess_again.results.all(r, r.offline == before.offline && r.unrecoverable_partitions == before.unrecoverable_partitions)
+    ensure: >-
+      steps.assess_again.results.all(r, r.offline == before.offline && size(r.election_losses) == 0
+      && r.unrecoverable_partitions == before.unrecoverable_partitions)
   # selfheal: allow RB0420 because the directory is empty
   - id: format
     title: Format the empty directories

@@ -24,8 +24,9 @@ import Testing
     func `a configuration of the page fits every Kafka runbook`(heading: String) throws {
         let page = try Self.text("docs/kafka/kafka.md")
         let block = { (text: String) in text.components(separatedBy: "```")[1].dropFirst("yaml".count) }
-        let section = try #require(page.components(separatedBy: "\n## \(heading)\n").dropFirst().first)
-        let file = SourceFile(path: "selfheal.yaml", text: String(block(page) + block(section)))
+        let manual = try #require(page.components(separatedBy: "## Describe a cluster manually").last)
+        let section = try #require(page.components(separatedBy: "## \(heading)\n").dropFirst().first)
+        let file = SourceFile(path: "selfheal.yaml", text: String(block(manual) + block(section)))
         let loaded = SelfhealConfiguration.load(
             YAMLDocument.parse(file, features: .configuration),
             environment: ["KAFKA_PASSWORD": "a password"],
