@@ -86,7 +86,10 @@ package final class SSHProbeRunner: Sendable {
         case .notStarted(let reason), .unknown(let reason):
             self.remember(result.session ?? program.previous, for: key)
             let isLate = result.session != nil && ContinuousClock.now >= deadline
-            throw Problem(message: isLate ? "\(timedOut); the host kills it" : reason, outputCount: result.standardOutput.head.count)
+            throw Problem(
+                message: isLate ? "\(timedOut); the host kills it" : reason,
+                outputCount: result.standardOutput.head.count
+            )
         }
     }
 

@@ -62,7 +62,9 @@ extension LiveProbeRunner {
             }
             return ZooKeeperDiskState(scriptOutput: output.standardOutput)
         } catch {
-            return .unknown(error.message + (error.outputCount == 0 ? "" : " (\(error.outputCount) bytes of output arrived)"))
+            return .unknown(
+                error.message + (error.outputCount == 0 ? "" : " (\(error.outputCount) bytes of output arrived)")
+            )
         }
     }
 }

@@ -245,7 +245,10 @@ extension ConfigurationReader {
 
     /// Refuses a name that one of the node's default monitors has, because results are routed by name.
     private func checkNames(ofSymptomMonitorsOn node: Node, _ entries: [MonitorEntry]) {
-        for entry in entries where entry.reportsSymptoms && entry.isFor(node) && node.allMonitors.contains(where: { $0.name == entry.name.value }) {
+        for entry in entries
+        where entry.reportsSymptoms && entry.isFor(node)
+            && node.allMonitors.contains(where: { $0.name == entry.name.value })
+        {
             let help = "a default monitor of \(node.name) has this name; choose another"
             self.sink.reportOnce(.badValue("name", "'\(entry.name.value)'", at: entry.name.span, help: help))
         }
