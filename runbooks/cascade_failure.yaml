@@ -150,7 +150,7 @@ steps:
               - -c
               - 'set -f; IFS=,; for directory in $1; do [ -e "$directory/meta.properties" ] || ! ls -- "$directory" || exit 0; done; exit 1'
               - has-empty-directory
-              - ${{ target.labels.log_dirs }}
+              - "${{ 'log_dirs' in target.labels ? target.labels.log_dirs : '' }}"
         timeout: 20s
       - title: Select the brokers with an empty disk, which are not started
         set:

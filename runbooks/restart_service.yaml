@@ -297,7 +297,7 @@ steps:
               - -c
               - 'set -f; IFS=,; for directory in $1; do [ -e "$directory/meta.properties" ] || ! ls -- "$directory" || exit 0; done; exit 1'
               - has-empty-directory
-              - ${{ target.labels.log_dirs }}
+              - "${{ 'log_dirs' in target.labels ? target.labels.log_dirs : '' }}"
         timeout: 20s
       - title: The broker has its data
         ensure: "!steps.find_empty_disks.succeeded || steps.find_empty_disks.results.all(r, r.exit_status == 1)"

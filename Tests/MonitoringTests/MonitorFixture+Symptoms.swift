@@ -8,9 +8,9 @@ import RunVocabulary
 extension Node {
     /// Returns the node with a monitor named `symptoms`, which the fixture answers.
     func reporting(_ names: [String], every interval: Milliseconds = .seconds(20)) -> Node {
-        let unused = Expression(CELExpression.parse("false").0!, place: Place(line: 1, column: 1))
+        let unused = CELExpression.parse("false").0.map { Expression($0, place: Place(line: 1, column: 1)) }
         var monitor = NodeMonitor(name: "symptoms", probe: .tcp(port: "app"), every: interval)
-        monitor.symptoms = names.map { Symptom(name: $0, value: unused) }
+        monitor.symptoms = unused.map { value in names.map { Symptom(name: $0, value: value) } }
         var node = self
         node.symptomMonitors = [monitor]
         return node

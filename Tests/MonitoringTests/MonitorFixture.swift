@@ -103,7 +103,12 @@ struct MonitorFixture {
             settings: settings,
             inventory: inventory,
             runbooks: plans.map { plan in
-                var runbook = WatchedRunbook(plan: plan, parameters: parameters(plan), inventory: inventory, settings: settings)
+                var runbook = WatchedRunbook(
+                    plan: plan,
+                    parameters: parameters(plan),
+                    inventory: inventory,
+                    settings: settings
+                )
                 runbook.objection = objection
                 return runbook
             },

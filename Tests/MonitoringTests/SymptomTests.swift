@@ -11,8 +11,8 @@ import Testing
 @Suite struct SymptomTests {
     private static func fixture(
         trigger: String = """
-            for_each: { as: n, in: nodes }, condition: "has_symptom(n, 'lag')", parameters: { group: "symptom(n, 'lag')" }, for: 1m
-            """,
+        for_each: { as: n, in: nodes }, condition: "has_symptom(n, 'lag')", parameters: { group: "symptom(n, 'lag')" }, for: 1m
+        """,
         _ change: (inout Inventory) -> Void = { _ in }
     ) throws -> MonitorFixture {
         let plan = try PlanFixture.plan(

@@ -26,7 +26,10 @@ import Testing
         ("{ kafka: { ask: [replication] }, symptoms: { offline: result.offline } }", "RB0106"),
         ("{ kafka: {}, symptoms: { offline: result.offline > 0 } }", "RB0465"),
         ("{ kafka: {}, healthy: result.serving, symptoms: { leads: result.controller } }", "RB0234"),
-        ("{ kafka: {}, symptoms: { up: result.serving } }, { tcp: { port: 1 }, symptoms: { up: result.open } }", "RB0573"),
+        (
+            "{ kafka: {}, symptoms: { up: result.serving } }, { tcp: { port: 1 }, symptoms: { up: result.open } }",
+            "RB0573"
+        ),
     ])
     func `a mistake is reported`(monitors: String, code: String) {
         #expect(Self.loaded(monitors).found == ["\(code) selfheal.yaml:2"])
