@@ -49,11 +49,14 @@ class Daemon:
             words = [str(binary), "serve", "--config", str(configuration), "--format", "json"]
             self._process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self._approver = threading.Thread(target=self._approve_until_stopped)
+
+    def start_approving(self) -> None:
         self._approver.start()
 
     def stop(self) -> None:
         self._stopping.set()
-        self._approver.join()
+        if self._approver.is_alive():
+            self._approver.join()
         self._process.terminate()
         try:
             self._process.wait(30)

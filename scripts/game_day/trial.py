@@ -77,6 +77,8 @@ class Trial:
                 injected = time.time()
             if not fault.is_harmless:
                 wait_until("the fault shows", self._observe, 60)
+            # An earlier approval could start the repair while the script is still injecting the fault.
+            daemon.start_approving()
             self._watch(daemon, injected)
         finally:
             daemon.stop()
