@@ -72,6 +72,11 @@ extension IntegrationTests {
                     && !cluster.contains("connect")
             )
             try await self.expectValid()
+
+            let misspelled = cluster.replacing("disk_full:", with: "disk_ful:")
+            _ = try Selfheal.write(misspelled, "kafka.yaml", in: self.project.directory)
+            let check = try await self.project.run("config", "check")
+            #expect("\(check)".contains("the symptom 'disk_full', but the monitors report 'disk_ful'"), "\(check)")
         }
 
         @Test func `members and the chroot come from the brokers, and directories from conf`() async throws {

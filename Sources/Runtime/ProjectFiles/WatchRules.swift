@@ -198,6 +198,7 @@ package enum WatchRules {
         let superseded = file.diagnostics.filter { $0.code == .supersededCopy }.map { $0.moved(to: path) }
         return settled.diagnostics + self.firstError(of: mismatches, in: path) + needs + superseded
             + [Diagnostic.ignoredThreshold(of: settled.plan, at: path.span)].compactMap { $0 }
+            + Diagnostic.misspelledSymptoms(of: settled.plan, in: configuration.spanningInventory, at: path.span)
     }
 
     private static func firstError(of diagnostics: [Diagnostic], in path: Spanned<String>) -> [Diagnostic] {
