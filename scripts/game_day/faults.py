@@ -26,6 +26,8 @@ class Fault:
     is_harmless: ClassVar[bool] = False
     # The number of incidents in the event. Each may start one run.
     incidents: ClassVar[int] = 1
+    # The runbook that must stop and hand the rest over to another one.
+    escalates: ClassVar[str | None] = None
     needs_disks: ClassVar[bool] = False
     # The fault gets a lab of its own with Kafka's default min.insync.replicas, and precedes the daemon.
     hits_new_cluster: ClassVar[bool] = False
@@ -455,6 +457,7 @@ class NewClusterEmptyDisk(NewClusterCrash):
     """
 
     name = "new-cluster-empty-disk"
+    escalates = "cascade_failure"
     incidents = 2
 
     def inject(self) -> None:

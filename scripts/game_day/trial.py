@@ -147,7 +147,8 @@ class Trial:
             problems.append("the fault ended without an approved run")
         else:
             result.verdict, result.seconds_to_heal = "healed", round(self._healthy_since - injected)
-            if unfinished := [each for each in result.runs if each.outcome != "succeeded"]:
+            expected = {fault.escalates: "escalated"}
+            if unfinished := [each for each in result.runs if each.outcome != expected.get(each.runbook, "succeeded")]:
                 outcome = unfinished[0].outcome or "still running"
                 problems.append(f"the cluster is healthy, but the run of {unfinished[0].runbook} is '{outcome}'")
 
