@@ -13,7 +13,9 @@ import Testing
 @Suite struct EndpointTests {
     @Test func `every HTTP probe sends the credentials and headers of its endpoint, and masks them`() async throws {
         let seen = Mutex<[String]>([])
+        let connections = Mutex(0)
         let server = try ScriptedServer { connection, _ in
+            connections.withLock { $0 += 1 }
             while let request = connection.request() {
                 let line = "\(request.header("authorization") ?? "-") \(request.header("origin") ?? "-")"
                 seen.withLock { $0.append(line) }
@@ -49,6 +51,7 @@ import Testing
         }
         let basic = "Basic bW9uaXRvcjpzM2NyZXQvd29yZA== http://selfheal"
         #expect(seen.withLock { $0 } == [basic, basic, "Bearer s3cret/word -"])
+        #expect(connections.withLock { $0 } <= 3, "RMI is not tried on a port that has answered in HTTP")
     }
 
     @Test(

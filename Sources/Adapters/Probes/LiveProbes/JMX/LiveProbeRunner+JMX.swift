@@ -21,7 +21,7 @@ extension LiveProbeRunner {
         } else {
             // Jolokia comes first, because an RMI port closes at an HTTP request, while an HTTP port waits at RMI's.
             facts = await self.askJolokia(call, of: node, in: inventory, timeout)
-            let isSettled = facts["latency"] != nil || facts["answered"] == .bool(false)
+            let isSettled = facts["answered"] != nil && facts["problem"]?.text.hasPrefix("not HTTP") != true
             if !isSettled, call["protocol"] == nil, call.address == nil, deadline > .now {
                 let rmi = await self.askRMI(call, of: node, in: inventory, by: deadline)
                 if rmi.replacesJolokia { facts = rmi.facts }
