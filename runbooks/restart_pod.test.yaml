@@ -59,6 +59,7 @@ cases:
         expect: { notices: [{ severity: critical, says: under-replicated }] }
       - row: the node is unreachable
         timeline: [{ at: 1s, cut: kafka2 }]
+        expect: { notices: [{ severity: critical, says: its state is unknown }] }
       - row: the node is still unreachable after the wait
         parameters: { only_if_down: true }
         timeline: [{ at: 1s, cut: kafka2 }]

@@ -76,7 +76,10 @@ steps:
     if: run.trigger_resolved || (parameters.only_if_down && node_serves)
     then:
       - finish: { outcome: not_needed, message: "the node has recovered${{ run.trigger_resolved ? ' or was removed' : '' }}" }
-    if_unknown: { escalate: "No action taken on ${{ parameters.node }}: its state is unknown." }
+    if_unknown: &unknown
+      escalate: >-
+        No action taken on ${{ parameters.node }}: its state is unknown.
+        ${{ problems(member + broker + controller) }}
 
   - title: Is it a ZooKeeper member?
     if: size(member) > 0
@@ -116,12 +119,16 @@ steps:
         then:
           - title: Every partition is fully replicated
             ensure: steps.check_partitions.results.all(r, !r.serving || (r.under_replicated == 0 && r.offline == 0))
-            else: &not_replicated
+            else:
               escalate: >-
-                No action taken on ${{ parameters.node }}: it accepts connections, and some partitions may be
-                under-replicated, so a restart could take them offline. See runbook under_replicated_partitions.
-            if_unknown: *not_replicated
-        if_unknown: *not_replicated
+                No action taken on ${{ parameters.node }}: it is serving, and a restart could take partitions offline
+                (${{ steps.check_partitions.results[0].under_replicated }} under-replicated,
+                ${{ steps.check_partitions.results[0].offline }} offline). See runbook under_replicated_partitions.
+            if_unknown:
+              escalate: >-
+                No action taken on ${{ parameters.node }}: the state of its partitions is unknown.
+                ${{ problems(steps.check_partitions.results) }}
+        if_unknown: *unknown
       - id: restart_broker
         title: Restart the broker
         run: { targets: broker, service: kafka, do: restart }

@@ -16,6 +16,21 @@ extension LiveProbeRunner {
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
+        let isController = node.isProbedAsController(asking: questions)
+        // A combined node without a controller's port is asked on its broker's listener.
+        if isController, node.controllerPortName != nil || node.isControllerWithoutPort {
+            return await self.askController(questions, of: node, in: inventory, timeout)
+        }
+        return await self.askListener(questions, of: node, in: inventory, timeout)
+    }
+
+    /// Asks the node itself.
+    func askListener(
+        _ questions: [RunPlan.KafkaProbeSpec],
+        of node: Node,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
         let probe: KafkaProbe
         do throws(SecretReading.Problem) {
             guard let found = try self.probe(of: node, asking: questions, in: inventory, timeout) else {

@@ -41,12 +41,16 @@ extension LiveProbeRunner {
         return facts
     }
 
+    /// Returns the brokers of the node's cluster.
+    ///
+    /// Brokers in several datacenters may be several clusters, unless the configuration names their cluster.
+    static func brokers(beside node: Node, in inventory: Inventory) -> [Node] {
+        inventory.nodes.filter { $0.has(.kafkaBroker) && (inventory.home != nil || $0.datacenter == node.datacenter) }
+    }
+
     /// Returns `nil` if no other broker gives a view that can be trusted.
     func testimony(about node: Node, in inventory: Inventory, _ timeout: Milliseconds) async -> Testimony? {
-        // Brokers in several datacenters may be several clusters, unless the configuration names their cluster.
-        let brokers = inventory.nodes.filter {
-            $0.has(.kafkaBroker) && (inventory.home != nil || $0.datacenter == node.datacenter)
-        }
+        let brokers = Self.brokers(beside: node, in: inventory)
         let others = brokers.filter { $0.name != node.name }
         guard let first = brokers.first, !others.isEmpty else {
             return nil

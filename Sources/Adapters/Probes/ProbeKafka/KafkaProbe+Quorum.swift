@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Probes
+package import Probes
 
 /// The controllers of a KRaft cluster, as the configuration lists them.
 package struct KafkaControllers: Sendable {
@@ -117,8 +117,34 @@ extension KafkaProbe {
         case .leaderless: return .leaderless
         case .unknown, nil: break
         }
+        return await self.askBrokerForQuorum(by: deadline - third, using: prober)
+    }
+
+    /// Asks this broker about a controller whose own listener cannot be asked.
+    package func vote(ofController id: Int32, using prober: SocketProber) async -> KafkaReport {
+        var report = KafkaReport()
+        switch await self.askBrokerForQuorum(by: .now + self.timeout, using: prober) {
+        case .led(let quorum):
+            report.id = id
+            report.takeVoter(id, of: quorum)
+            if report.serving == true, quorum.mayHaveJustStopped(id) {
+                report.serving = nil
+                report.problems.append("controller \(id) has missed its latest fetches from the leader")
+            }
+        case .leaderless:
+            report.serving = false
+            report.problems.append(QuorumState.leaderlessText)
+        case .unknown(let problem): report.note(problem)
+        }
+        return report
+    }
+
+    private func askBrokerForQuorum(
+        by deadline: ContinuousClock.Instant,
+        using prober: SocketProber
+    ) async -> QuorumState {
         let request = SlowRequest(api: .describeQuorum)
-        let result = await self.send(request, to: self.endpoint, by: deadline - third, using: prober) {
+        let result = await self.send(request, to: self.endpoint, by: deadline, using: prober) {
             connection throws(KafkaProblem) in
             let reply = try await connection.ask(DescribeQuorumRequest())
             guard reply.error == .none else {
@@ -191,6 +217,8 @@ extension KafkaProbe {
 extension DescribeQuorumRequest.Reply {
     /// A voter that has not followed for this long is not in sync: twice Kafka's own `controller.quorum.fetch.timeout.ms`.
     private static let fetchTimeout: Int64 = 4_000
+    /// Three times the longest interval between a follower's fetches.
+    private static let missedFetches: Int64 = 1_500
     /// Kafka's `broker.session.timeout.ms`, after which the controllers fence a broker.
     private static let sessionTimeout: Int64 = 9_000
 
@@ -204,6 +232,14 @@ extension DescribeQuorumRequest.Reply {
         self.leaderTime.map { time in
             self.voters.filter { $0.id == self.leader || $0.lastCaughtUp >= time - Self.fetchTimeout }.map(\.id)
         }
+    }
+
+    /// Whether a voter is late, although it may still count as in sync.
+    func mayHaveJustStopped(_ id: Int32) -> Bool {
+        guard let time = self.leaderTime, id != self.leader else {
+            return false
+        }
+        return self.voters.contains { $0.id == id && $0.lastCaughtUp < time - Self.missedFetches }
     }
 
     /// Whether a broker has stopped fetching metadata from the leader.

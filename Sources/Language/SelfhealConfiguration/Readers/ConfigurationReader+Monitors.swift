@@ -261,7 +261,7 @@ extension ConfigurationReader {
             if case .kafka(let ask) = monitor.probe { node.isProbedAsController(asking: ask) } else { false }
         }
         guard !monitors.isEmpty, !asksController, !monitors.contains(where: { $0.name == "quorum" }),
-            node.ports[node.kafkaPortName(asking: [.quorum])] != nil
+            node.isControllerWithoutPort || node.ports[node.kafkaPortName(asking: [.quorum])] != nil
         else {
             return
         }
@@ -353,7 +353,7 @@ extension MonitorWord {
         case .zookeeper: return node.ports["client"].map { _ in NodeMonitor(probe: .zookeeper(ask: [.srvr])) }
         case .kafka:
             let port = node.ports[node.kafkaPortName(asking: [.metadata])]
-            return port.map { _ in NodeMonitor(probe: .kafka(ask: [.metadata])) }
+            return port != nil || node.isControllerWithoutPort ? NodeMonitor(probe: .kafka(ask: [.metadata])) : nil
         case .tls: return node.ports["tls"].flatMap { _ in Self.monitor(.tls, ["port": "tls"]) }
         case .http:
             let question = HTTPProbeSpec(url: nil, port: "http", path: nil)
@@ -416,7 +416,7 @@ extension ProbeSpecification {
         switch self {
         case .tcp(let port): port
         case .zookeeper: "client"
-        case .kafka(let ask): node.kafkaPortName(asking: ask)
+        case .kafka(let ask): node.isControllerWithoutPort ? nil : node.kafkaPortName(asking: ask)
         case .http(let question): question.url == nil ? question.port : nil
         case .generic(let call): call.nodePort
         case .ssh: nil
