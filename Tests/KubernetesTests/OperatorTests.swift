@@ -14,13 +14,14 @@ extension OnKubernetes {
         }
 
         @Test func `a resource is created, updated, refused and deleted`() async throws {
-            let namespace = try await Namespace("operated", settings: "operator.enabled=true,healer.enabled=false")
+            let settings = "operator.enabled=true,healer.enabled=false,image.pullSecrets={registry},userId=platform"
+            let namespace = try await Namespace("operated", settings: settings)
             let kubeconfig = namespace.server.kubeconfig(
                 user: "{ token: \(try namespace.token(of: "healer-operator")) }"
             )
             let project = try Project(["kubeconfig": kubeconfig])
             // The arguments are those of the chart's own Deployment.
-            let words = try (0..<7).map {
+            let words = try (0..<9).map {
                 try #require(
                     try namespace.field("spec.template.spec.containers.0.args.\($0)", of: "deployments/healer-operator")
                 )
@@ -49,6 +50,13 @@ extension OnKubernetes {
             try await waitUntil("the daemon's pod") { try (namespace.api("GET", pods)["items"] as? [Any])?.count == 1 }
             let pod = try #require(try namespace.field("items.0.metadata.name", of: pods))
             #expect(try namespace.field("spec.serviceAccountName", of: "pods/\(pod)") == "healer")
+            #expect(try namespace.field("spec.imagePullSecrets.0.name", of: "pods/\(pod)") == "registry")
+            #expect(try namespace.field("spec.securityContext.runAsUser", of: "pods/\(pod)") == nil)
+            let service = try #require(try namespace.api("GET", "services/production")["spec"] as? [String: Any])
+            let selector = try #require(service["selector"] as? [String: String]).map { "\($0.key)=\($0.value)" }
+            let selected = "pods?labelSelector=\(selector.joined(separator: ","))"
+            #expect(try (namespace.api("GET", selected)["items"] as? [Any])?.count == 1)
+            #expect(try namespace.field("spec.ports.0.targetPort", of: "services/production") == "9480")
             try namespace.api(
                 "PATCH",
                 "pods/\(pod)/status",
@@ -84,9 +92,16 @@ extension OnKubernetes {
             try namespace.apply(try Self.example().replacing("name: production", with: "name: healer-operator"))
             try await reason("NameInUse", of: "healer-operator")
 
+            try namespace.api("POST", "services", #"{"metadata":{"name":"own"},"spec":{"ports":[{"port":80}]}}"#)
+            try namespace.apply(try Self.example().replacing("name: production", with: "name: own"))
+            try await reason("Starting", of: "own")
+            let message = try namespace.field("status.conditions.0.message", of: "kafkahealers/own")
+            #expect(message?.contains("the Service 'own' does not belong") == true)
+            #expect(try namespace.field("spec.selector", of: "services/own") == nil)
+
             try namespace.api("DELETE", "kafkahealers/production")
             try await waitUntil("the objects to be removed") {
-                try ["deployments/production", "configmaps/production-config"].allSatisfy {
+                try ["deployments/production", "configmaps/production-config", "services/production"].allSatisfy {
                     try namespace.field("metadata.uid", of: $0) == nil
                 }
             }

@@ -5,17 +5,17 @@ package import KubernetesAPI
 import RunVocabulary
 import SystemIO
 
-/// Keeps a ConfigMap and a Deployment for each `KafkaHealer` of one namespace.
+/// Keeps a ConfigMap, a Deployment and a Service for each `KafkaHealer` of one namespace.
 ///
 /// It keeps no state: after every change it lists the resources again, so a missed or expired watch loses nothing.
 package struct HealerOperator: Sendable {
     private struct Condition {
         var isReady = false
         let reason: String
-        let message: String
+        var message: String
     }
 
-    /// The longest time between two reconciliations, which also repair a changed ConfigMap.
+    /// The longest time between two reconciliations, which also repair a changed ConfigMap or Service.
     private static let resyncSeconds = 120
     private static let pause = Duration.milliseconds(500)
     private static let pauseAfterFailure = Duration.seconds(5)
@@ -24,6 +24,8 @@ package struct HealerOperator: Sendable {
     private let namespace: String
     private let image: String
     private let serviceAccount: String
+    /// The daemons' user and group, or `nil` if the platform assigns them.
+    private let userID: Int64?
     private let log: @Sendable (String) -> Void
 
     package init(
@@ -31,12 +33,14 @@ package struct HealerOperator: Sendable {
         namespace: String,
         image: String,
         serviceAccount: String,
+        userID: Int64?,
         log: @escaping @Sendable (String) -> Void
     ) {
         self.client = client
         self.namespace = namespace
         self.image = image
         self.serviceAccount = serviceAccount
+        self.userID = userID
         self.log = log
     }
 
@@ -126,9 +130,29 @@ package struct HealerOperator: Sendable {
             return (Condition(reason: "InvalidConfiguration", message: "\(error); nothing was changed"), ready)
         }
         _ = try await self.apply(healer.configMap, at: configMap)
-        let wanted = healer.deployment(defaultImage: self.image, serviceAccount: self.serviceAccount)
+        let wanted = healer.deployment(
+            defaultImage: self.image,
+            serviceAccount: self.serviceAccount,
+            userID: self.userID
+        )
         let applied = try await self.apply(wanted, at: deployment)
-        return (Self.condition(of: applied, healer), ready)
+        var condition = Self.condition(of: applied, healer)
+        do {
+            try await self.applyService(of: healer)
+        } catch {
+            // A daemon heals without a Service.
+            condition.message += "; its Service was not applied: \(error.message)"
+        }
+        return (condition, ready)
+    }
+
+    /// Leaves a Service of the same name alone if a user has created it.
+    private func applyService(of healer: KafkaHealer) async throws(KubernetesError) {
+        let path = "/api/v1/namespaces/\(self.namespace)/services/\(healer.name)"
+        if let existing = try await self.client.object(at: path), !healer.owns(existing) {
+            throw KubernetesError("the Service '\(healer.name)' does not belong to this resource")
+        }
+        _ = try await self.apply(healer.service, at: path)
     }
 
     private static func condition(of deployment: JSON, _ healer: KafkaHealer) -> Condition {

@@ -12,7 +12,6 @@ struct KafkaHealer {
     static let selector = "app.kubernetes.io/managed-by=selfheal-operator"
 
     private static let port: Int64 = 9_480
-    private static let user: JSON = 65_532
     private static let configurationFile = "config.yaml"
     private static let state = "/var/lib/selfheal"
 
@@ -97,12 +96,27 @@ struct KafkaHealer {
         ]
     }
 
-    func deployment(defaultImage: String, serviceAccount: String) -> JSON {
+    /// The address for alerts, the API and the console.
+    var service: JSON {
+        let scheme: JSON = self.usesTLS ? "https" : "http"
+        let port: JSON = ["name": scheme, "port": .int(Self.port), "targetPort": .int(Self.port)]
+        let spec: JSON = ["selector": self.labels, "ports": .array([port])]
+        return ["apiVersion": "v1", "kind": "Service", "metadata": self.metadata(name: self.name), "spec": spec]
+    }
+
+    private var usesTLS: Bool { self.spec["config"]?["http"]?["tls"] != nil }
+
+    /// Returns the Deployment; without `userID`, the platform assigns the user and the group.
+    func deployment(defaultImage: String, serviceAccount: String, userID: Int64?) -> JSON {
         let image = self.spec["image"] ?? .string(defaultImage)
-        let security: JSON = [
-            "runAsNonRoot": true, "runAsUser": Self.user, "runAsGroup": Self.user, "fsGroup": Self.user,
-            "fsGroupChangePolicy": "OnRootMismatch", "seccompProfile": ["type": "RuntimeDefault"],
+        var security: JSON = [
+            "runAsNonRoot": true, "fsGroupChangePolicy": "OnRootMismatch", "seccompProfile": ["type": "RuntimeDefault"],
         ]
+        if let userID {
+            for key in ["runAsUser", "runAsGroup", "fsGroup"] {
+                security = security.setting(key, to: .int(userID))
+            }
+        }
         let pod: JSON = [
             "serviceAccountName": .string(serviceAccount), "securityContext": security,
             // The pause container is then process 1, and reaps the processes that local commands leave behind.
@@ -153,7 +167,7 @@ struct KafkaHealer {
     }
 
     private func daemon(_ image: JSON) -> JSON {
-        let scheme: JSON = self.spec["config"]?["http"]?["tls"] == nil ? "HTTP" : "HTTPS"
+        let scheme: JSON = self.usesTLS ? "HTTPS" : "HTTP"
         func probe(_ path: JSON, failures: JSON) -> JSON {
             [
                 "httpGet": ["path": path, "port": .int(Self.port), "scheme": scheme], "timeoutSeconds": 5,

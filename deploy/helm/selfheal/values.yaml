@@ -9,6 +9,9 @@ image:
 # Replaces RELEASE-selfheal as the name of the daemon's service account and other objects.
 fullnameOverride: ""
 
+# The user and group of all pods, or 'platform' if the platform assigns them, as OpenShift does.
+userId: 65532
+
 # The contents of selfheal.yaml. The chart sets 'store.folder' and 'http.listen', and with 'ha.enabled' also
 # 'store.postgres', 'security.audit.key_directory' and 'high_availability.cluster'.
 # Without 'cluster' or 'clusters', the daemon monitors nothing.
@@ -47,7 +50,8 @@ persistence:
   existingClaim: ""
 
 rbac:
-  # The namespaces in which Kafka runs. In each, the daemon may read and evict pods, and read StatefulSets.
+  # The namespaces in which Kafka runs. In each, the daemon may read and evict pods, and read StatefulSets and
+  # StrimziPodSets.
   namespaces: []
   # Also lets it scale the StatefulSets there.
   allowScaling: false

@@ -26,12 +26,21 @@ struct KubernetesOperator: AsyncParsableCommand {
     @Option(help: "The service account of the daemons.")
     var serviceAccount = "default"
 
+    @Option(
+        name: .customLong("user-id"),
+        help: "The user and group of the daemons, or 'platform' if the platform assigns them."
+    )
+    var userID = "65532"
+
     @Option(help: "A kubeconfig file, in place of the pod's service account.")
     var kubeconfig: String?
 
     func validate() throws {
         for name in [self.namespace, self.serviceAccount] where !KubernetesName.isValid(name) {
             throw ValidationError("'\(name)' is not a valid Kubernetes name")
+        }
+        guard self.userID == "platform" || (Int32(self.userID) ?? 0) > 0 else {
+            throw ValidationError("--user-id must be a number from 1 to \(Int32.max), or 'platform'")
         }
     }
 
@@ -41,7 +50,8 @@ struct KubernetesOperator: AsyncParsableCommand {
             client: KubernetesClient(access, transfer: CurlTransfer()),
             namespace: self.namespace,
             image: self.image,
-            serviceAccount: self.serviceAccount
+            serviceAccount: self.serviceAccount,
+            userID: Int64(self.userID)
         ) { Terminal.printMessage($0) }
         do {
             try await healerOperator.check()

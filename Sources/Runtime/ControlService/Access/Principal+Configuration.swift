@@ -13,7 +13,8 @@ extension SelfhealConfiguration {
     package func principal(unixUser: String?, uid: UInt32? = nil) -> Principal {
         self.principal(
             unixUser: unixUser,
-            isEngineUser: unixUser != nil && unixUser == UnixUser.current,
+            // A user id that a container platform has assigned may have no name.
+            isEngineUser: unixUser == nil ? uid == geteuid() : unixUser == UnixUser.current,
             isPrivileged: uid == geteuid() || uid == 0
         )
     }

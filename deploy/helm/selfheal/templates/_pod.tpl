@@ -1,10 +1,19 @@
+{{/* A number, or 'platform'. Reused values of an earlier release have neither. */}}
+{{- define "selfheal.userId" -}}
+{{- $user := .Values.userId | default 65532 -}}
+{{- if kindIs "string" $user }}{{ $user }}{{ else }}{{ int64 $user }}{{ end -}}
+{{- end }}
+
 {{/* The pod settings that the daemon and the operator share. */}}
 {{- define "selfheal.podSettings" -}}
 securityContext:
   runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
+  {{- $user := include "selfheal.userId" . }}
+  {{- if ne $user "platform" }}
+  runAsUser: {{ $user }}
+  runAsGroup: {{ $user }}
+  fsGroup: {{ $user }}
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 # The pause container is then process 1, and reaps the processes that local commands leave behind.

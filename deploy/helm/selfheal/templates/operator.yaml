@@ -18,7 +18,7 @@ metadata:
 rules:
   - { apiGroups: [kafkahealing.io], resources: [kafkahealers], verbs: [get, list, watch] }
   - { apiGroups: [kafkahealing.io], resources: [kafkahealers/status], verbs: [patch] }
-  - { apiGroups: [""], resources: [configmaps], verbs: [get, create, patch] }
+  - { apiGroups: [""], resources: [configmaps, services], verbs: [get, create, patch] }
   - { apiGroups: [apps], resources: [deployments], verbs: [get, list, watch, create, patch] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -58,5 +58,7 @@ spec:
             - {{ include "selfheal.image" . | quote }}
             - --service-account
             - {{ $healer }}
+            - --user-id
+            - {{ include "selfheal.userId" . | quote }}
           resources: {{- toYaml .Values.operator.resources | nindent 12 }}
 {{- end }}

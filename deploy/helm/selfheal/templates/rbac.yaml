@@ -6,6 +6,13 @@ metadata:
   {{- with .Values.serviceAccount.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
+{{- with .Values.image.pullSecrets }}
+# Kubernetes adds them to the pods of the operator's daemons.
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
 {{- /* Releases in two namespaces may have the same name, and heal the same namespace. */}}
 {{- $role := printf "%s-%s" $account .Release.Namespace }}
 {{- range .Values.rbac.namespaces }}
@@ -21,6 +28,7 @@ rules:
   - { apiGroups: [""], resources: [pods], verbs: [get, list] }
   - { apiGroups: [""], resources: [pods/eviction], verbs: [create] }
   - { apiGroups: [apps], resources: [statefulsets], verbs: [get] }
+  - { apiGroups: [core.strimzi.io], resources: [strimzipodsets], verbs: [get] }
   {{- if $.Values.rbac.allowScaling }}
   - { apiGroups: [apps], resources: [statefulsets/scale], verbs: [get, patch] }
   {{- end }}
