@@ -58,12 +58,11 @@ struct Namespace: Sendable {
     func api(_ method: String, _ path: String, _ body: String = "") throws -> [String: Any] {
         let file = "\(self.server.directory)/\(UUID().uuidString)"
         defer { unlink(file) }
-        let group =
-            path.hasPrefix("kafkahealers")
-            ? "apis/kafkahealing.io/v1"
-            : path.hasPrefix("poddisruptionbudgets")
-                ? "apis/policy/v1"
-                : path.hasPrefix("deployments") || path.hasPrefix("statefulsets") ? "apis/apps/v1" : "api/v1"
+        let groups = [
+            "kafkahealers": "kafkahealing.io/v1", "poddisruptionbudgets": "policy/v1", "deployments": "apps/v1",
+            "statefulsets": "apps/v1", "strimzipodsets": "core.strimzi.io/v1beta2",
+        ]
+        let group = groups.first { path.hasPrefix($0.key) }.map { "apis/\($0.value)" } ?? "api/v1"
         let type = method == "PATCH" ? "application/merge-patch+json" : "application/json"
         let options = [
             "-sk", "--noproxy", "*", "-o", file, "-X", method, "-H", "Authorization: Bearer admin", "-H",

@@ -90,6 +90,26 @@ extension OnKubernetes {
             #expect("\(outcome)".contains(message), "\(outcome)")
         }
 
+        @Test func `a program that asks for the cluster's information gets it`() async throws {
+            let server = try #require(SharedKubernetes.server)
+            let user = "{ exec: { command: sh, args: [-c, '. ${0%/*}/login', PATH], provideClusterInfo: true } }"
+            let extensions =
+                "extensions: [{ name: client.authentication.k8s.io/exec, extension: { audience: [a, 1] } }]"
+            let project = try Project([
+                "selfheal.yaml": "cluster: {}\nkubernetes: { kubeconfig: config }",
+                "login": #"printf %s "$KUBERNETES_EXEC_INFO" >"$0"; echo '{"status":{"token":"admin"}}'"#,
+            ])
+            let kubeconfig = server.kubeconfig(user: user.replacing("PATH", with: "\(project.directory)/info"))
+                .replacing("server:", with: "\(extensions), server:")
+            _ = try Selfheal.write(kubeconfig, "config", in: project.directory)
+            _ = try await Selfheal.run(project.arguments(Self.probe))
+            let info = try String(contentsOfFile: "\(project.directory)/info", encoding: .utf8)
+            let authorities = try Data(contentsOf: URL(fileURLWithPath: server.authorities)).base64EncodedString()
+            let cluster =
+                #""server":"\#(server.url)","certificate-authority-data":"\#(authorities)","config":{"audience":["a",1]}"#
+            #expect(info.contains(#""cluster":{\#(cluster)}"#), "\(info)")
+        }
+
         @Test func `a watch reports a change, a timeout and an expired version`() async throws {
             let server = try #require(SharedKubernetes.server)
             let transfer = CurlTransfer()

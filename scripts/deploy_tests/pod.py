@@ -23,7 +23,7 @@ class Pod:
         self._case, self._name, self._spec, self._sources = case, name, spec, sources
         self._container = spec["containers"][0]
         self._mounts = {mount["name"]: mount["mountPath"] for mount in self._container["volumeMounts"]}
-        # The image has an entry for its user, without which the daemon refuses commands on its control socket.
+        # The image has an entry only for its own user.
         entry = re.findall(r"echo '(.*)' >>/etc/passwd", (DEPLOY / "Containerfile").read_text())[0]
         passwd = str(case.write("passwd", entry + "\n"))
         with_passwd = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/passwd && exec "$@"', passwd]

@@ -47,6 +47,7 @@ class ChartTests(Case):
 
     def test_roles_grant_only_what_healing_needs(self) -> None:
         pods = {"pods": ["get", "list"], "pods/eviction": ["create"], "statefulsets": ["get"]}
+        pods |= {"strimzipodsets": ["get"]}
         scaling = {"statefulsets/scale": ["get", "patch"]}
         for allowed, expected in (("false", pods), ("true", pods | scaling)):
             objects = self.render("rbac.namespaces={a,b}", f"rbac.allowScaling={allowed}", "healer.enabled=false")
@@ -79,10 +80,30 @@ class ChartTests(Case):
             "ha.enabled=true": "needs ha.secret",
             "config.store.folder=/data": "config.store.folder is set by the chart",
             "rbac.namespace=kafka": "'namespace' not allowed",
+            "userId=0": "userId",
             "runbooks.selfheal\\.yaml=x": "rename it",
             "istio.enabled=true,istio.gateways={edge}": "istio.hosts",
         }.items():
             self.assertIn(message, self.helm(setting, status=1))
+
+    def test_the_examples_for_kubernetes_and_strimzi_are_valid_values(self) -> None:
+        plain = {"config": documents(example("integrations/kubernetes.md", "selfheal.yaml"))[0]}
+        for values in (plain, example("kafka/strimzi.md", "strimzi.yaml")):
+            self.write("values.yaml", values)
+            text = self.render()["ConfigMap heal-selfheal"]["data"]["selfheal.yaml"]
+            watch = documents(text)[0]["watch"]
+            run(SELFHEAL, "check", "--strict", self.write("selfheal.yaml", text), *watch["runbooks"], *watch["manual"])
+
+    def test_the_daemon_works_as_a_user_that_the_platform_assigns(self) -> None:
+        objects = self.render(OUTSIDE, "userId=platform", "config.people[0].name=ada")
+        spec = objects["Deployment heal-selfheal"]["spec"]["template"]["spec"]
+        self.assertFalse({"runAsUser", "runAsGroup", "fsGroup"} & spec["securityContext"].keys())
+        spec["securityContext"] |= {"runAsUser": 54321, "fsGroup": 54321}
+        pod = Pod(self, "heal", spec, {"heal-selfheal": objects["ConfigMap heal-selfheal"]["data"]})
+        pod.start()
+        pod.execute("token", "create", "--for", "ada")
+        pod.execute("freeze", "--reason", "a new platform")
+        self.assertIn("a new platform", pod.execute("why"))
 
     def test_the_documented_values_start_reload_and_restart(self) -> None:
         self.write("values.yaml", example("production/deploy.md", "values.yaml"))

@@ -58,6 +58,18 @@ class FileTests(Case):
         output = run("bash", "-e", "-c", scripts["Verify"], cwd=self.directory, env=environment, status=1)
         self.assertIn("without a notification", output)
 
+    def test_the_users_workflow_checks_runbooks_against_discovered_brokers(self) -> None:
+        environment = self.with_program()
+        self.write("selfheal.yaml", example("integrations/kubernetes.md", "selfheal.yaml"))
+        for name in ("restart_pod", "rolling_restart_kafka"):
+            run(SELFHEAL, "library", "copy", name, cwd=self.directory)
+        steps = documents((DEPLOY / "github/runbooks.yml").read_text())[0]["jobs"]["runbooks"]["steps"]
+        check = next(step["run"] for step in steps if step.get("name") == "Check")
+        run("bash", "-e", "-c", check, cwd=self.directory, env=environment)
+        runbook = self.directory / "runbooks/restart_pod.yaml"
+        runbook.write_text(runbook.read_text().replace("role: kafka_broker", "role: kafka_brokr"))
+        self.assertIn("kafka_brokr", run("bash", "-e", "-c", check, cwd=self.directory, env=environment, status=1))
+
     def test_the_role_writes_a_valid_configuration_and_keeps_it_after_an_invalid_one(self) -> None:
         environment = self.with_program() | {
             "ANSIBLE_ROLES_PATH": str(DEPLOY / "ansible/roles"),

@@ -53,7 +53,7 @@ package enum PodCheck {
             return Finding(node, .wrong, "the pod \(pod) may not be evicted", remedy: remedy)
         }
         let reply = try await client.evict(pod, uid: state.uid, isDryRun: true)
-        guard !reply.isSuccess else {
+        guard !reply.isSuccess, !reply.isLeftToStrimzi else {
             return nil
         }
         // A budget refuses with 429 while other pods are down, which is its purpose.

@@ -29,14 +29,19 @@ struct CredentialPlugin: Hashable, Sendable {
     private let arguments: [String]
     private var environment: [String: String] = [:]
 
-    init(_ exec: YAMLNode, command: String) {
+    /// Creates the plugin; `cluster` describes the cluster to a program that has asked for that.
+    init(_ exec: YAMLNode, command: String, cluster: JSON?) {
         self.command = command
         self.arguments = (exec["args"]?.sequence ?? []).compactMap { $0.scalar?.text }
         for variable in exec["env"]?.sequence ?? [] {
             self.environment[variable.text("name") ?? ""] = variable.text("value") ?? ""
         }
         let version = JSON.string(exec.text("apiVersion") ?? "client.authentication.k8s.io/v1")
-        let request: JSON = ["apiVersion": version, "kind": "ExecCredential", "spec": ["interactive": false]]
+        var spec = [JSONMember("interactive", false)]
+        if let cluster {
+            spec.append(JSONMember("cluster", cluster))
+        }
+        let request: JSON = ["apiVersion": version, "kind": "ExecCredential", "spec": .object(spec)]
         self.environment["KUBERNETES_EXEC_INFO"] = request.text
     }
 

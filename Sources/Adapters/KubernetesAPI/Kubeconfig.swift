@@ -60,11 +60,37 @@ struct Kubeconfig {
             login.token = try KubernetesLogin.token(from: .file(self.resolve(file)))
         }
         if let exec = user["exec"], let command = exec.text("command") {
-            let plugin = CredentialPlugin(exec, command: command.contains("/") ? self.resolve(command) : command)
+            var info = JSON?.none
+            if exec.text("provideClusterInfo") == "true" {
+                info = try self.info(about: cluster)
+            }
+            let path = command.contains("/") ? self.resolve(command) : command
+            let plugin = CredentialPlugin(exec, command: path, cluster: info)
             let credential = try await plugin.credential()
             (login.token, login.identity) = (credential.token, credential.identity)
         }
         return login
+    }
+
+    /// Returns the `spec.cluster` of an `ExecCredential`.
+    private func info(about cluster: YAMLNode) throws(KubernetesError) -> JSON {
+        var members = ["server", "tls-server-name", "proxy-url", "certificate-authority-data"].compactMap { key in
+            cluster.text(key).map { JSONMember(key, .string($0)) }
+        }
+        if cluster.text("certificate-authority-data") == nil, let file = cluster.text("certificate-authority") {
+            let bytes: [UInt8]
+            do throws(WholeFile.Failure) {
+                bytes = try WholeFile.read(self.resolve(file), limit: Self.sizeLimit)
+            } catch {
+                throw self.error("has an unreadable 'certificate-authority': \(error.message)")
+            }
+            members.append(JSONMember("certificate-authority-data", .string(Base64.text(bytes))))
+        }
+        let own = cluster["extensions"]?.sequence?.first { $0.text("name") == "client.authentication.k8s.io/exec" }
+        if let settings = own?["extension"] {
+            members.append(JSONMember("config", settings.asJSON))
+        }
+        return .object(members)
     }
 
     /// Returns the settings of one entry of `contexts`, `clusters` or `users`.
@@ -102,6 +128,22 @@ struct Kubeconfig {
 }
 
 extension YAMLNode {
+    fileprivate var asJSON: JSON {
+        if let pairs = self.mapping {
+            return .object(pairs.map { JSONMember($0.key.text, $0.value.asJSON) })
+        }
+        guard let scalar = self.scalar else {
+            return .array((self.sequence ?? []).map(\.asJSON))
+        }
+        switch scalar.resolved {
+        case .null: return .null
+        case .bool(let value): return .bool(value)
+        case .int(let value): return .int(value)
+        case .double(let value): return .double(value)
+        case .string(let value): return .string(value)
+        }
+    }
+
     /// Returns the text under a key, unless it is missing or empty.
     func text(_ key: String) -> String? {
         self[key].flatMap { $0.isNull ? nil : $0.scalar?.text }.flatMap { $0.isEmpty ? nil : $0 }

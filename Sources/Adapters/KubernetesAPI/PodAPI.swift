@@ -14,6 +14,8 @@ package struct PodState: Sendable {
     package let hasController: Bool
     /// Whether the pod has ended, or a container has ended and waits for the kubelet's back-off.
     package let hasCrashed: Bool
+    /// Whether Strimzi's operator will restart the pod, as Drain Cleaner requests for each eviction.
+    package let isMarkedForRestart: Bool
 
     fileprivate init?(_ pod: JSON) {
         guard let metadata = pod["metadata"], let uid = metadata["uid"]?.stringValue, let status = pod["status"] else {
@@ -22,12 +24,20 @@ package struct PodState: Sendable {
         let containers = ["initContainerStatuses", "containerStatuses"].flatMap { status[$0]?.arrayValue ?? [] }
         let ready = status["conditions"]?.arrayValue?.first { $0["type"] == "Ready" }
         self.uid = uid
+        self.isMarkedForRestart = metadata["annotations"]?["strimzi.io/manual-rolling-update"] == "true"
         self.isTerminating = metadata["deletionTimestamp"]?.stringValue != nil
         self.isReady = !self.isTerminating && ready?["status"] == "True"
         self.hasController = metadata["ownerReferences"]?.arrayValue?.contains { $0["controller"] == true } ?? false
         self.hasCrashed =
             ["Failed", "Succeeded"].contains(status["phase"]?.stringValue ?? "")
             || containers.contains { $0["state"]?["waiting"]?["reason"] == "CrashLoopBackOff" }
+    }
+}
+
+extension KubernetesClient.Reply {
+    /// Whether Drain Cleaner has refused an eviction so that Strimzi's operator restarts the pod instead.
+    package var isLeftToStrimzi: Bool {
+        self.status == 500 && self.problem.contains("will be rolled by the Strimzi Cluster Operator")
     }
 }
 

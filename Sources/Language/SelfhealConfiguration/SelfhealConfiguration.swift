@@ -155,6 +155,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
         configuration?.secrets = extraction.secrets
         configuration?.secrets.sources = expansion.keptSources
         loaded.discovery = configuration.flatMap { Discovery(reader.discoveryRequests.sources, in: $0) }
+        loaded.assumedNodes = reader.discoveryRequests.assumedNodes
         loaded.secretSpans = extraction.spans
         configuration?.variables = expansion.variables
         configuration?.externalKeys = expansion.externalKeys.union(layers.consul.keys)

@@ -66,28 +66,24 @@ struct DiscoveryQuery {
         KubernetesClient(self.discovery.kubernetes, transfer: self.transfer, secrets: self.discovery.secrets)
     }
 
-    /// Returns the names of the pods whose ordinals are outside the size of their StatefulSet.
+    /// Returns the names of the pods that their StatefulSet or StrimziPodSet no longer has.
     ///
-    /// A pod whose StatefulSet cannot be read is not among them.
+    /// A pod whose set cannot be read is not among them.
     func scaledDown(among nodes: [DiscoveredNode]) async -> Set<String> {
-        var ordinals: [String: [(name: String, ordinal: Int64)]] = [:]
-        for node in nodes where node.labels["statefulset.kubernetes.io/pod-name"] != nil {
-            guard let pod = node.pod, let dash = pod.name.lastIndex(of: "-"),
-                let ordinal = Int64(pod.name[pod.name.index(after: dash)...])
-            else {
-                continue
+        var sets: [PodSet: [(name: String, pod: PodName)]] = [:]
+        for node in nodes {
+            if let pod = node.pod, let set = PodSet(of: pod) {
+                sets[set, default: []].append((node.name, pod))
             }
-            let path = "/apis/apps/v1/namespaces/\(pod.namespace)/statefulsets/\(pod.name[..<dash])"
-            ordinals[path, default: []].append((node.name, ordinal))
         }
         var names: Set<String> = []
-        for (path, pods) in ordinals {
-            guard let spec = (try? await self.client.object(at: path))?["spec"], let size = spec["replicas"]?.intValue
-            else {
-                continue
+        for (set, members) in sets {
+            for path in set.paths {
+                if let object = try? await self.client.object(at: path) {
+                    names.formUnion(members.filter { PodSet.wants($0.pod, in: object) == false }.map(\.name))
+                    break
+                }
             }
-            let first = max(spec["ordinals"]?["start"]?.intValue ?? 0, 0)
-            names.formUnion(pods.filter { $0.ordinal < first || $0.ordinal - first >= size }.map(\.name))
         }
         return names
     }

@@ -83,7 +83,9 @@ package struct RunbookFile {
             return self.compile(asRunbook)
         }
         let document = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration)
-        // Channel secrets need not be available where files are checked, such as in a repository.
+        // Channel secrets and sources of nodes need not be available where files are checked, such as in a repository.
+        var sources = sources
+        sources.assumesDiscovered = true
         let loaded = SelfhealConfiguration.load(
             document,
             from: sources,
@@ -150,7 +152,9 @@ package struct RunbookFile {
         let names = loaded.incomplete.map { "\($0.name) (\($0.missing.joined(separator: ", ")))" }
             .joined(separator: ", ")
         let channels = names.isEmpty ? "" : ", channels with unset environment variables: \(names)"
-        return "a configuration\(environment)\(nodes)\(channels), "
+        let assumed =
+            nodes.isEmpty || loaded.assumedNodes == 0 ? "" : " (\(loaded.assumedNodes) assumed for 'discover')"
+        return "a configuration\(environment)\(nodes)\(assumed)\(channels), "
     }
 
     private static func compile(

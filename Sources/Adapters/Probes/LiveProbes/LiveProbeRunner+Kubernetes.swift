@@ -36,7 +36,7 @@ extension LiveProbeRunner {
         let path =
             asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(WebURL.escaped(asked["selector"] ?? ""))"
         let deadline = ContinuousClock.now + timeout.duration
-        var facts = await self.askForJSON(Self.request(path, login), in: inventory, timeout) {
+        var facts = await self.askForJSON(Self.request("/api/v1/\(path)", login), in: inventory, timeout) {
             KubernetesAnswer(asked, $0, $1).facts
         }
         if facts["pods"] == .int(0),
@@ -45,14 +45,52 @@ extension LiveProbeRunner {
             facts = facts.filter { ["answered", "latency"].contains($0.key) }
             facts["problem"] = .string(problem)
         }
+        if facts["reason"] == .string("NotFound"), let name = asked.pod,
+            let pod = PodName(namespace: asked.namespace, name: name),
+            await self.isScaledDown(pod, login, in: inventory, by: deadline)
+        {
+            facts["reason"] = .string(ProbeDescriptor.scaledDownReason)
+            facts["problem"] = .string("the pod \(pod) was removed by a scale-down; remove or retire its node")
+        }
         return Self.masking(login.secrets, in: facts)
     }
 
     private static func request(_ path: String, _ login: KubernetesLogin) -> HTTPRequest {
         var request = HTTPRequest(url: "", headers: [HTTPHeader("Accept", "application/json")])
         request.responseLimit = self.podsBodyLimit
-        login.authorize(&request, path: "/api/v1/\(path)")
+        login.authorize(&request, path: path)
         return request
+    }
+
+    private func object(
+        at path: String,
+        _ login: KubernetesLogin,
+        in inventory: Inventory,
+        by deadline: ContinuousClock.Instant
+    ) async -> JSON? {
+        var answer: JSON?
+        _ = await self.askForJSON(Self.request(path, login), in: inventory, Milliseconds(deadline - .now)) { _, json in
+            answer = json
+            return [:]
+        }
+        return answer
+    }
+
+    /// Whether the pod's StatefulSet or StrimziPodSet can be read, and no longer has the pod.
+    private func isScaledDown(
+        _ pod: PodName,
+        _ login: KubernetesLogin,
+        in inventory: Inventory,
+        by deadline: ContinuousClock.Instant
+    ) async -> Bool {
+        for path in PodSet(of: pod)?.paths ?? [] {
+            if let object = await self.object(at: path, login, in: inventory, by: deadline),
+                let isWanted = PodSet.wants(pod, in: object)
+            {
+                return !isWanted
+            }
+        }
+        return false
     }
 
     /// The reason why a namespace may not exist; `nil` if it does.
@@ -65,13 +103,7 @@ extension LiveProbeRunner {
         by deadline: ContinuousClock.Instant
     ) async -> String? {
         func get(_ path: String) async -> JSON? {
-            let request = Self.request(path, login)
-            var answer: JSON?
-            _ = await self.askForJSON(request, in: inventory, Milliseconds(deadline - .now)) { _, json in
-                answer = json
-                return [:]
-            }
-            return answer
+            await self.object(at: "/api/v1/\(path)", login, in: inventory, by: deadline)
         }
         let pods = await get("namespaces/\(namespace)/pods?limit=1")?["items"]?.arrayValue
         if pods?.isEmpty == false { return nil }

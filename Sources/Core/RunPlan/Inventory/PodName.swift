@@ -38,6 +38,11 @@ package struct PodName: Hashable, Sendable, Codable, CustomStringConvertible {
 
     package var description: String { "\(self.namespace)/\(self.name)" }
 
+    /// The number after the last hyphen of the name, which a StatefulSet or Strimzi gives each pod.
+    package var ordinal: Int64? {
+        self.name.lastIndex(of: "-").flatMap { Int64(self.name[self.name.index(after: $0)...]) }
+    }
+
     /// The words that stand for a service verb in plans and journals; the engine executes them through the API.
     ///
     /// There are none for `stop`, because a controller replaces a pod that has stopped.

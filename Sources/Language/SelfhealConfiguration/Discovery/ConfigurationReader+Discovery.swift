@@ -10,6 +10,8 @@ import RunbookYAML
 /// The sources of nodes that have been read.
 final class DiscoveryRequests {
     var sources: [DiscoverySource] = []
+    /// The number of nodes that were assumed for sources that were not asked.
+    var assumedNodes = 0
 }
 
 /// Reads `discover`, and turns the discovered nodes into ordinary entries of their list.
@@ -32,7 +34,11 @@ extension ConfigurationReader {
         let retired = reader.texts("retired") ?? []
         source?.retired = retired.map(\.value)
         self.discoveryRequests.sources += source.map { [$0] } ?? []
-        let nodes = source.flatMap { self.sources.discovered[$0.name] } ?? []
+        var nodes = source.flatMap { self.sources.discovered[$0.name] } ?? []
+        if let source, self.sources.assumesDiscovered {
+            nodes = source.assumedNodes(after: self.discoveryRequests.assumedNodes, idLabel: idLabel?.value)
+            self.discoveryRequests.assumedNodes += nodes.count
+        }
         if nodes.isEmpty {
             template.finish()
             if let source, self.sources.requiresDiscovered {
@@ -49,7 +55,7 @@ extension ConfigurationReader {
             values["port"] = node.port.map(String.init)
             (values["rack"], values["datacenter"]) = (node.labels["rack"], node.labels["datacenter"])
             if let idLabel {
-                values["id"] = node.labels[idLabel.value].flatMap { Int32($0) }.map { String(Int($0) + idOffset) }
+                values["id"] = node.number(inLabel: idLabel.value).map { String(Int($0) + idOffset) }
                 if values["id"] == nil {
                     let remedy = "give it that label, or remove 'id_label'"
                     self.sink.report(.lacking("a number in that label of \(node.name)", for: idLabel, help: remedy))
@@ -126,7 +132,11 @@ extension KeyTable {
             Key("kubernetes", .table(.podDiscovery), "The pods that have some labels."),
             Key("consul", .table(.consulDiscovery), "The instances of a service in Consul's catalog, healthy or not."),
             Key("file_sd", .path, "A target file of Prometheus, in JSON or YAML."),
-            Key("id_label", .text, "The label that has each node's 'id', such as apps.kubernetes.io/pod-index."),
+            Key(
+                "id_label",
+                .text,
+                "The label that has each node's 'id'. A pod without apps.kubernetes.io/pod-index has the number that ends its name there."
+            ),
             Key("id_offset", .int(0...1_000_000_000), default: 0, "A number that is added to the value of 'id_label'."),
             Key("interval", .duration(atLeast: .seconds(1)), default: "30s", "The time between the daemon's queries."),
             Key(

@@ -35,6 +35,23 @@ package struct DiscoverySource: Hashable, Sendable {
         case .file(let path): "the file '\(path)'"
         }
     }
+
+    /// Returns three nodes of the kind that this source reports, for checking files without asking it.
+    func assumedNodes(after earlier: Int, idLabel: String?) -> [DiscoveredNode] {
+        (earlier + 1...earlier + 3).map { number in
+            var node = DiscoveredNode(name: "discovered-\(number)", host: "discovered-\(number).invalid")
+            if case .kubernetes(let namespace, _, _) = self.kind {
+                node.pod = PodName(namespace: namespace, name: node.name)
+            } else {
+                node.port = 1
+            }
+            if let idLabel {
+                // The ids of listed nodes are usually small.
+                node.labels[idLabel] = String(1_000_000_000 + number)
+            }
+            return node
+        }
+    }
 }
 
 /// A node as its source has reported it.
@@ -54,6 +71,16 @@ package struct DiscoveredNode: Hashable, Sendable, Codable {
         self.port = port
         self.pod = pod
         self.labels = labels
+    }
+
+    /// Returns the number in a label.
+    ///
+    /// Strimzi and Kubernetes before 1.28 do not set a pod's index, so its name supplies that.
+    func number(inLabel label: String) -> Int32? {
+        if self.labels[label] == nil, label == "apps.kubernetes.io/pod-index" {
+            return self.pod?.ordinal.flatMap { Int32(exactly: $0) }
+        }
+        return self.labels[label].flatMap { Int32($0) }
     }
 
     private enum CodingKeys: String, CodingKey {

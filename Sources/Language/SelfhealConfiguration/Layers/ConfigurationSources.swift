@@ -36,6 +36,8 @@ package struct ConfigurationSources: Sendable {
     package var discovered: [String: [DiscoveredNode]] = [:]
     /// Whether a source without nodes is an error, because runbooks would conclude that the cluster has no such nodes.
     package var requiresDiscovered = false
+    /// Whether each source counts as three nodes, because it is not asked.
+    package var assumesDiscovered = false
     /// Reads a value from Vault or Consul; without it, every such value is missing.
     package var readExternal: ExternalReader?
 
@@ -64,6 +66,8 @@ package struct LoadedConfiguration: Sendable {
     package var windowNames = WindowNames()
     /// The sources of nodes that the configuration names, even if it has errors, which missing nodes can cause.
     package var discovery: Discovery?
+    /// The number of nodes that were assumed in place of discovered ones.
+    package var assumedNodes = 0
     /// The channels that were omitted, if that was requested.
     package var incomplete: [IncompleteChannel] = []
     /// The diagnostics of all files, sorted by file and position.

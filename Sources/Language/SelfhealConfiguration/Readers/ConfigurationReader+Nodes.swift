@@ -69,13 +69,14 @@ extension ConfigurationReader {
         let encryption = self.encryption("zookeeper_tls", &reader)
         var placed: [PlacedNode] = []
         for list in NodeList.all {
+            let assumed = self.discoveryRequests.assumedNodes
             let elements = (reader.elements(list.key, "a list of nodes") ?? []).flatMap {
                 self.expandingDiscovery($0, of: list)
             }
             let nodes = elements.compactMap { self.node($0, of: list, access) }
             let voters = nodes.count { $0.node.isVoter }
-            // An unreadable node may be the one that makes the count odd.
-            let isComplete = nodes.count == elements.count
+            // An unreadable or undiscovered node may be the one that makes the count odd.
+            let isComplete = nodes.count == elements.count && assumed == self.discoveryRequests.assumedNodes
             if list.role == .zookeeper, isComplete, voters > 0, voters.isMultiple(of: 2) {
                 self.sink.report(.evenVoters(voters, at: reader.pair(list.key)?.key.span ?? reader.span))
             }

@@ -4,6 +4,9 @@
 import CELExpressions
 
 extension ProbeDescriptor {
+    /// The `reason` for a pod that a scale-down has removed, which is not a failure.
+    package static let scaledDownReason = "ScaledDown"
+
     package static let kubernetes = ProbeDescriptor(
         name: "kubernetes",
         summary: "Asks the Kubernetes API whether pods are ready.",
@@ -24,7 +27,8 @@ extension ProbeDescriptor {
             .latency, .problem,
         ],
         health: ProbeHealthRule("the pods are ready") { facts in
-            guard case .bool(let isReady) = facts["ready"] else {
+            guard case .bool(let isReady) = facts["ready"], facts["reason"] != .string(ProbeDescriptor.scaledDownReason)
+            else {
                 return nil
             }
             if !isReady, facts["problem"]?.text.isEmpty ?? true {
