@@ -23,7 +23,7 @@ import Testing
     }
 
     private static func webhook(_ body: String, for runbook: WatchedRunbook) throws -> Alert {
-        try AlertReader.webhook("monitor", Array(body.utf8), identifier: "1", paths: runbook.labelNames)
+        try AlertReader.webhook("monitor", Array(body.utf8), identifier: "1", for: [runbook])
     }
 
     /// The label with the host, the problem and its recovery, in which `HOST` stands for the host.

@@ -126,6 +126,8 @@ private final class SettlementRecorder: AttachedDaemon, AttachedMonitor {
     var clusterKeys: [String?] { [nil] }
 
     func nextRun() -> RunID { "none" }
+    func unmatchedEvents(for runbook: String?) -> [String] { [] }
+    func warn(event: String, _ message: String) {}
     func explain(_ runbook: String?) async -> String? { nil }
     func admit(_ run: RunID) async -> String? { nil }
     var problems: [ProblemStatus] { [] }

@@ -145,6 +145,7 @@ extension Diagnostic {
             case "for_each": "alerts and webhooks with different 'parameters' already start separate runs"
             case "times": "the schedule already defines how often it fires"
             case "same": "'same' lists the labels that must be equal in two alerts or webhooks"
+            case "identified_by", "resolved_when": "it describes the payload of a webhook; remove it from this trigger"
             case "timezone", "catch_up": "it applies only to a schedule, such as 'cron: \"30 3 * * sun\"'"
             default: "a \(trigger == "cron" ? "schedule" : "condition") has no labels; only alerts and webhooks do"
             }

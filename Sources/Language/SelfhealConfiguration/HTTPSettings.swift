@@ -9,7 +9,7 @@ package import RunVocabulary
 package struct HTTPSettings: Hashable, Settings {
     /// The way in which a sender is authenticated.
     package enum Key: Hashable, Sendable {
-        /// `Authorization: Bearer …`.
+        /// A bearer token, or the password of Basic authentication.
         case token(Secret<String>)
         /// An HMAC-SHA256 of the timestamp and the body, as in our outgoing webhooks.
         case signature(Secret<String>)
@@ -90,7 +90,11 @@ extension KeyTable {
     static let httpKey = KeyTable(
         "http_authentication",
         [
-            Key("token", .text, "A token that the sender gives as 'Authorization: Bearer TOKEN'."),
+            Key(
+                "token",
+                .text,
+                "A token that the sender gives as 'Authorization: Bearer TOKEN', or as the password of Basic authentication."
+            ),
             Key(
                 "signing_key",
                 .text,

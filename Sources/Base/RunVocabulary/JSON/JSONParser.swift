@@ -52,13 +52,15 @@ extension JSON {
     /// Checks the syntax without building the value, which can need twenty times the memory of its text.
     ///
     /// Strings may contain invalid UTF-8, and duplicates are sought only among the first short names of an object.
-    package static func validate(_ bytes: [UInt8], limits: JSONLimits) throws(JSONError) {
+    /// `isLenient` checks only that every value can be delimited: it accepts duplicates, any content of a string, any
+    /// magnitude, and balanced brackets beyond the depth limit.
+    package static func validate(_ bytes: [UInt8], limits: JSONLimits, isLenient: Bool = false) throws(JSONError) {
         guard bytes.count <= limits.bytes else {
             throw JSONError("longer than \(limits.bytes) bytes", at: limits.bytes)
         }
         try bytes.withUnsafeBufferPointer { (buffer) throws(JSONError) in
             var parser = JSONParser(bytes: buffer, depthLimit: limits.depth)
-            parser.keepsValues = false
+            (parser.keepsValues, parser.isLenient) = (false, isLenient)
             _ = try parser.document()
         }
     }
@@ -69,6 +71,7 @@ private struct JSONParser {
     let depthLimit: Int
     /// If not, every string and container is returned empty.
     var keepsValues = true
+    var isLenient = false
     private var index = 0
     private var depth = 0
 
@@ -92,6 +95,10 @@ private struct JSONParser {
     private mutating func value() throws(JSONError) -> JSON {
         self.skipSpace()
         guard let byte = self.peek else { throw self.error("the text ends where a value should be") }
+        if self.isLenient, self.depth >= self.depthLimit, byte == UInt8(ascii: "{") || byte == UInt8(ascii: "[") {
+            try self.skipContainer()
+            return .null
+        }
         switch byte {
         case UInt8(ascii: "{"): return try self.object()
         case UInt8(ascii: "["): return try self.array()
@@ -115,8 +122,9 @@ private struct JSONParser {
                 let start = self.index
                 guard self.peek == UInt8(ascii: "\"") else { throw self.error("a member name in quotes is missing") }
                 let name = try self.string()
-                guard self.keepsValues ? !Self.isUsed(name, in: members, &names) : !self.isUsed(from: start, &names)
-                else {
+                let isUsed =
+                    self.keepsValues ? Self.isUsed(name, in: members, &names) : self.isUsed(from: start, &names)
+                guard !isUsed || self.isLenient else {
                     throw JSONError("this member name is used twice", at: start)
                 }
                 self.skipSpace()
@@ -208,7 +216,7 @@ extension JSONParser {
         if isWhole, let value = Int64(text), value != 0 || !isNegative {
             return .int(value)
         }
-        guard let value = Double(text), value.isFinite else {
+        guard let value = Double(text), value.isFinite || self.isLenient else {
             throw JSONError("the number is out of range", at: start)
         }
         return .double(value)
@@ -222,7 +230,38 @@ extension JSONParser {
         guard self.index > start else { throw self.error("a digit is missing") }
     }
 
+    /// Skips a list or an object of any depth, by counting its brackets.
+    private mutating func skipContainer() throws(JSONError) {
+        var open = 0
+        repeat {
+            guard let byte = self.peek else { throw self.error("the text ends inside a list or an object") }
+            if byte == UInt8(ascii: "\"") {
+                try self.skipString()
+                continue
+            }
+            if byte == UInt8(ascii: "{") || byte == UInt8(ascii: "[") {
+                open += 1
+            } else if byte == UInt8(ascii: "}") || byte == UInt8(ascii: "]") {
+                open -= 1
+            }
+            self.index += 1
+        } while open > 0
+    }
+
+    private mutating func skipString() throws(JSONError) {
+        self.index += 1
+        while let byte = self.peek {
+            self.index = min(self.index + (byte == UInt8(ascii: "\\") ? 2 : 1), self.bytes.count)
+            if byte == UInt8(ascii: "\"") { return }
+        }
+        throw self.error("the text ends inside a string")
+    }
+
     private mutating func string() throws(JSONError) -> String {
+        if self.isLenient {
+            try self.skipString()
+            return ""
+        }
         self.index += 1
         var start = self.index
         var result = ""

@@ -11,11 +11,14 @@ package struct Alert: Hashable, Sendable {
     package let name: String
     /// The labels, sorted by their unique names.
     package let labels: [PlanAlert.Pair]
-    package private(set) var isFiring: Bool
+    /// Whether it is a recovery for no trigger.
+    package internal(set) var isFiring: Bool
     /// The label whose value marks a webhook as a recovery, such as `state` for `state: ok`.
     ///
     /// It is `nil` for `status: resolved`, which cannot mean anything else.
     package internal(set) var recoveryLabel: String?
+    /// Whether only the `resolved_when` of some trigger makes this webhook a recovery.
+    var isRecoveryByRule = false
     /// The start time reported by the sender.
     ///
     /// The same alert with a new start time is a new incident.
@@ -43,7 +46,7 @@ package struct Alert: Hashable, Sendable {
     /// Returns the same alert as firing or resolved.
     package func marked(isFiring: Bool) -> Alert {
         var alert = self
-        (alert.isFiring, alert.recoveryLabel) = (isFiring, nil)
+        (alert.isFiring, alert.recoveryLabel, alert.isRecoveryByRule) = (isFiring, nil, false)
         return alert
     }
 
@@ -96,7 +99,7 @@ package struct Alert: Hashable, Sendable {
 
     package func fits(_ trigger: PlanAlert) -> Bool {
         self.kind == trigger.kind && self.name == trigger.name
-            && trigger.labels.allSatisfy { self.label($0.name) == $0.value }
+            && trigger.labels.allSatisfy { self.label($0.name) == $0.value } && !self.meetsRecoveryRule(of: trigger)
     }
 
     /// The prefix of a delivery identifier that the sender chose.

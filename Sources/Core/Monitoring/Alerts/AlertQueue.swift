@@ -54,6 +54,18 @@ struct AlertQueue: Hashable, Sendable {
         self.nextExpiry = [self.nextExpiry, waiting.expiry(after: limit)].compactMap { $0 }.min()
     }
 
+    /// Whether a webhook with the same `identified_by` labels and parameters is already waiting.
+    func hasEarlierDelivery(of later: Waiting) -> Bool {
+        guard later.trigger.identifiedBy != nil, let line = self.lines[later.accepted.runbook] else {
+            return false
+        }
+        return line.contains {
+            $0.concern == later.concern
+                && later.accepted.alert.hasIdentity(of: $0.accepted.alert, for: later.trigger) == true
+                && $0.trigger == later.trigger
+        }
+    }
+
     /// Records that the sender has repeated these alerts.
     mutating func refresh(_ alerts: [Alert], at moment: Instant, expiringAfter limit: Milliseconds) {
         let repeats = Dictionary(grouping: alerts, by: \.subject)

@@ -26,6 +26,8 @@ package enum AlertReader {
         package var alerts: [Alert] = []
         /// The number of firing alerts with other names.
         package var unwanted = 0
+        /// The name of the last of those.
+        package var lastUnwanted: String?
         /// One entry for each alert that could not be read.
         package var refusals: [Refusal] = []
         /// The number of alerts that the sender left out (`truncatedAlerts`).
@@ -39,6 +41,7 @@ package enum AlertReader {
         /// Replaces the current part with the next one, and returns whether there was one.
         package mutating func advance(wanting isWanted: (_ name: String) -> Bool) -> Bool {
             (self.alerts, self.unwanted, self.refusals) = ([], 0, [])
+            self.lastUnwanted = nil
             var bytes = 0
             while bytes < AlertReader.partBytes, let alert = self.unread.next()?.value {
                 do {
@@ -124,6 +127,7 @@ package enum AlertReader {
         let isFiring = try self.isFiring(alert, groupStatus: message.groupStatus, at: message.now, place)
         if isFiring, !isWanted(name) {
             message.unwanted += 1
+            message.lastUnwanted = name
         } else {
             try self.check(labelCount: labelCount, place)
             message.alerts.append(try self.alert(alert, named: name, isFiring: isFiring, at: message.now, place))
@@ -185,73 +189,13 @@ package enum AlertReader {
         return read
     }
 
-    /// Parses a webhook body.
-    ///
-    /// Every top-level string, number and Boolean becomes a label. A nested one does so only if `paths` names it, as in
-    /// `monitor.name`, or if it is one of the ``WebhookFields``, because senders include passwords in nested objects.
-    ///
-    /// Deliveries with the same `identifier` are duplicates.
-    package static func webhook(
-        _ name: String,
-        _ body: [UInt8],
-        identifier: String,
-        paths: [String] = []
-    ) throws(Refusal) -> Alert {
-        var labels: [String: String] = [:]
-        var isFiring: Bool?
-        let json = body.isEmpty ? JSON.object([]) : try self.object(body)
-        for path in WebhookFields.nestedPaths + paths where path.contains(".") {
-            labels[path] = WebhookFields.text(at: path, in: json)
-        }
-        for member in json.members ?? [] {
-            switch member.value {
-            case .string(let text) where member.name == "status" && (text == "resolved" || text == "firing"):
-                isFiring = text == "firing"
-            case .string(let text): labels[member.name] = text
-            case .int(let number): labels[member.name] = "\(number)"
-            case .bool(let value): labels[member.name] = "\(value)"
-            case .double(let number) where number.magnitude >= Double(Int64.max):
-                throw Refusal("the number '\(member.name.prefix(60))' would lose digits; send it in quotes")
-            case .double(let number): labels[member.name] = "\(number)"
-            case .null, .array, .object: break
-            }
-        }
-        try self.check(labels, "the body")
-        let marker = isFiring == nil ? WebhookFields.recoveryLabel(among: labels) : nil
-        var alert = Alert(
-            kind: .webhook,
-            name: name,
-            labels: labels,
-            isFiring: isFiring ?? (marker == nil),
-            began: identifier
-        )
-        alert.recoveryLabel = marker
-        return alert
-    }
-
-    private static func json(_ body: [UInt8]) throws(Refusal) -> JSON {
-        do throws(JSONError) {
-            return try JSON(parsing: body, limits: JSONLimits(bytes: self.messageBytes, depth: self.depthLimit))
-        } catch {
-            throw Refusal("cannot read the body: \(error)")
-        }
-    }
-
-    private static func object(_ body: [UInt8]) throws(Refusal) -> JSON {
-        let json = try self.json(body)
-        guard json.members != nil else {
-            throw Refusal("the body is \(json.kindName), not an object")
-        }
-        return json
-    }
-
     private static func check(labelCount: Int, _ place: String) throws(Refusal) {
         guard labelCount <= self.labelLimit else {
             throw Refusal("\(place): \(labelCount) labels; \(self.labelLimit) is the limit")
         }
     }
 
-    private static func check(_ labels: [String: String], _ place: String) throws(Refusal) {
+    static func check(_ labels: [String: String], _ place: String) throws(Refusal) {
         try self.check(labelCount: labels.count, place)
         guard labels.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= self.allLabelBytes else {
             throw Refusal("\(place): the labels are longer than \(self.allLabelBytes) bytes in total")

@@ -40,8 +40,8 @@ struct JSONSlice: Sendable {
         self.range = range
     }
 
-    init(validating bytes: [UInt8], limits: JSONLimits) throws(JSONError) {
-        try JSON.validate(bytes, limits: limits)
+    init(validating bytes: [UInt8], limits: JSONLimits, isLenient: Bool = false) throws(JSONError) {
+        try JSON.validate(bytes, limits: limits, isLenient: isLenient)
         self.bytes = bytes
         self.range = bytes.withUnsafeBufferPointer { Self.range(ofValueIn: $0, from: 0, to: $0.count) }
     }
@@ -62,6 +62,21 @@ struct JSONSlice: Sendable {
         case UInt8(ascii: "\"") where text.count > Self.scalarBytes || !text.contains(UInt8(ascii: "\\")):
             return .string(String(decoding: text.dropFirst().dropLast().prefix(Self.scalarBytes), as: UTF8.self))
         default: return (try? JSON(parsing: String(decoding: text.prefix(Self.scalarBytes), as: UTF8.self))) ?? .null
+        }
+    }
+
+    /// Whether the value is a string, even one that cannot be decoded.
+    var isString: Bool { self.bytes[self.range].first == UInt8(ascii: "\"") }
+
+    /// The text of a string, number or Boolean; a number beyond 64 bits keeps its digits.
+    var scalarText: String? {
+        switch self.shallow {
+        case .string(let text): return text
+        case .int(let number): return "\(number)"
+        case .bool(let value): return "\(value)"
+        case .double(let number) where number.magnitude < Double(Int64.max): return "\(number)"
+        case .double: return String(decoding: self.bytes[self.range], as: UTF8.self)
+        case .null, .array, .object: return nil
         }
     }
 

@@ -1,8 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunVocabulary
-
 /// The meaning of the fields in the webhooks of common monitoring systems.
 ///
 /// Most senders let their users name the fields, so names are compared without case, `_` and `-`.
@@ -94,25 +92,10 @@ enum WebhookFields {
             && (Self.changingSuffixes.contains(where: name.hasSuffix) || Self.stateFields.contains { $0.name == name })
     }
 
-    /// Returns the string, number or Boolean at a path such as `alerts.0.labels.instance`.
-    ///
-    /// The path may lead into a string that holds a JSON object, which is how SNS wraps an alarm.
-    static func text(at path: String, in json: JSON) -> String? {
-        var value: JSON? = json
-        for name in path.split(separator: ".") {
-            if let text = value?.stringValue {
-                value = text.utf8.count <= AlertReader.labelBytes ? try? JSON(parsing: text) : nil
-            }
-            if let elements = value?.arrayValue {
-                value = Int(name).flatMap { elements.indices.contains($0) ? elements[$0] : nil }
-            } else {
-                value = value?[String(name)]
-            }
-        }
-        switch value {
-        case .string(let text)?: return text
-        case .int?, .double?, .bool?: return value?.text
-        case .null?, .array?, .object?, nil: return nil
-        }
+    /// Whether a field can hold a state, a title or an identifier.
+    static func isKnown(_ label: String) -> Bool {
+        Self.knownNames.contains(Self.normalized(label))
     }
+
+    private static let knownNames = identifiers.union(titleFields).union(stateFields.map(\.name))
 }

@@ -53,6 +53,10 @@ extension MonitorMachine {
                 continue
             }
             let waiting = AlertQueue.Waiting(accepted: accepted, trigger: trigger, of: runbook)
+            if areNew, self.alerts.hasEarlierDelivery(of: waiting) {
+                self.effects.append(.answer([accepted.number], "deduplicated: the same event is already waiting"))
+                continue
+            }
             self.alerts.append(waiting, expiringAfter: self.settings.alertExpiry)
             if let unless = trigger.unless, let end = waiting.inhibitableUntil, end > self.now {
                 let rest = end.elapsed(since: self.now).rounded

@@ -19,12 +19,16 @@ extension WatchedRunbook {
 
     /// Whether the runbook waits for a webhook that looks like a recovery, which then counts as an ordinary one too.
     ///
-    /// That is so if a trigger selects the label that marks the recovery, or if the webhook can only inhibit.
+    /// That is so if a trigger selects the label that marks the recovery or has another rule for recoveries, or if the
+    /// webhook can only inhibit.
     package func expects(_ recovery: Alert) -> Bool {
-        guard let label = recovery.recoveryLabel else {
+        guard !recovery.isExplicitRecovery else {
             return false
         }
-        return self.trigger(for: recovery)?.labels.contains { $0.name == label } ?? self.isInhibited(by: recovery)
+        guard let trigger = self.trigger(for: recovery) else {
+            return self.isInhibited(by: recovery)
+        }
+        return !recovery.isRecovery(for: trigger) || trigger.labels.contains { $0.name == recovery.recoveryLabel }
     }
 
     struct MissingLabel: Error {
@@ -78,15 +82,23 @@ extension WatchedRunbook {
         self.expectedAlerts.map(\.name)
     }
 
-    /// The labels that the runbook reads from alerts and webhooks.
-    package var labelNames: [String] {
-        let compared = (self.plan.alerts ?? []).flatMap { trigger -> [String] in
-            if case .alert(_, let same)? = trigger.unless?.sign { same } else { [] }
+    /// Returns the labels that the runbook reads from a webhook.
+    func labelNames(ofWebhook name: String) -> [String] {
+        var names: [String] = []
+        for trigger in self.expectedAlerts where trigger.kind == .webhook && trigger.name == name {
+            names += trigger.labels.map(\.name) + trigger.parameters.map(\.value)
+            names += (trigger.resolvedWhen ?? []).map(\.name) + (trigger.identifiedBy ?? [])
         }
-        return compared + self.expectedAlerts.flatMap { $0.labels.map(\.name) + $0.parameters.map(\.value) }
+        for trigger in self.plan.alerts ?? [] {
+            if case .alert(let other, let same)? = trigger.unless?.sign, trigger.name == name || other.name == name {
+                names += same
+            }
+        }
+        return names
     }
 
-    private var expectedAlerts: [PlanAlert] {
+    /// The triggers and inhibit rules that wait for an alert, webhook or schedule.
+    var expectedAlerts: [PlanAlert] {
         let alerts = self.plan.alerts ?? []
         let inhibitors = (self.plan.triggers.compactMap(\.unless) + alerts.compactMap(\.unless)).compactMap {
             if case .alert(let alert, _) = $0.sign { alert } else { nil }

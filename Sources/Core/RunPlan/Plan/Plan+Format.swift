@@ -5,9 +5,13 @@ extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
         let isSecond =
-            self.reportTo != nil || self.headerNeedsSecondFormat
+            self.reportTo != nil || self.headerNeedsSecondFormat || self.alertsNeedSecondFormat
             || self.regions.contains { $0.states.contains(where: \.needsSecondFormat) }
         return isSecond ? 2 : 1
+    }
+
+    private var alertsNeedSecondFormat: Bool {
+        (self.alerts ?? []).contains { $0.identifiedBy != nil || $0.resolvedWhen != nil }
     }
 
     private var headerNeedsSecondFormat: Bool {

@@ -116,6 +116,10 @@ package struct PlanAlert: Hashable, Sendable, Codable {
     package var cooldown: Milliseconds?
     package var limit: Int?
     package var limitWindow: Milliseconds?
+    /// The labels that are equal in a webhook, its repeats and its recovery.
+    package var identifiedBy: [String]?
+    /// The labels and values that mark a webhook as a recovery; pairs with the same name are alternatives.
+    package var resolvedWhen: [Pair]?
 
     package init(kind: Kind, name: String, labels: [Pair], parameters: [Pair]) {
         self.kind = kind
@@ -145,5 +149,7 @@ package struct PlanAlert: Hashable, Sendable, Codable {
         case cooldown = "cooldown"
         case limit = "limit"
         case limitWindow = "limitWindow"
+        case identifiedBy = "identifiedBy"
+        case resolvedWhen = "resolvedWhen"
     }
 }

@@ -35,6 +35,9 @@ extension RunbookCompiler {
         alert.cooldown = syntax.cooldown?.value
         alert.limit = syntax.limit?.value.count
         alert.limitWindow = syntax.limit?.value.window
+        alert.identifiedBy = syntax.identifiedBy.isEmpty ? nil : syntax.identifiedBy.map(\.value)
+        let states = syntax.resolvedWhen.map { PlanAlert.Pair(name: $0.name.value, value: $0.value.value) }
+        alert.resolvedWhen = states.isEmpty ? nil : states
         return alert
     }
 

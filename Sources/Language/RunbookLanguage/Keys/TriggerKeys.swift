@@ -36,12 +36,19 @@ extension KeyTable {
                 .map(.text),
                 "The run's parameters. Each value is a label of the alert, or an expression for a condition."
             ),
+            Key("identified_by", .texts, "The labels that are equal in a webhook, its repeats and its recovery."),
+            Key(
+                "resolved_when",
+                .map(.texts),
+                "The labels that mark a webhook as a recovery, each with one or more values. They replace the built-in states."
+            ),
             Key("cooldown", .duration, "The minimum time between the end of a run and the next start."),
             Key("limit", .rate, "A rate limit on runs, such as '2 per 24h'."),
         ],
         rules: [
             .exactlyOne(of: ["condition", "alert", "webhook", "cron"]), .key("for", needs: "condition"),
             .key("for_each", needs: "condition"), .key("timezone", needs: "cron"), .key("catch_up", needs: "cron"),
+            .key("identified_by", needs: "webhook"), .key("resolved_when", needs: "webhook"),
         ]
     )
 

@@ -14,6 +14,7 @@ extension RunbookParser {
         ("for", ["condition"]), ("times", ["condition", "alert", "webhook"]), ("labels", ["alert", "webhook"]),
         ("parameters", ["condition", "alert", "webhook"]),
         ("timezone", ["cron"]), ("catch_up", ["cron"]), ("for_each", ["condition"]),
+        ("identified_by", ["webhook"]), ("resolved_when", ["webhook"]),
     ]
 
     /// Parses a condition, cron, alert or webhook trigger.
@@ -28,6 +29,9 @@ extension RunbookParser {
         let (holdsFor, computedHoldsFor) = self.delay("for", &reader)
         let labels = reader.named("labels", "a mapping of labels to values")
         let parameters = reader.named("parameters", "a mapping of parameters to labels or expressions")
+        let identifiedBy = reader.texts("identified_by") ?? []
+        let states = reader.named("resolved_when", "a mapping of labels to values") ?? []
+        let alternatives = states.flatMap { name, node in (node.sequence ?? [node]).map { (name: name, value: $0) } }
         var timezone = reader.text("timezone")
         let catchUp = reader.word("catch_up", AlertSyntax.CatchUp.self)
         let times = reader.text("times").flatMap(self.rateLimit)
@@ -56,7 +60,9 @@ extension RunbookParser {
                     timezone: timezone,
                     catchUp: catchUp,
                     cooldown: cooldown,
-                    limit: limit
+                    limit: limit,
+                    identifiedBy: identifiedBy,
+                    resolvedWhen: self.textPairs(alternatives, reader)
                 )
             )
         } else if let condition = reader.requiredExpression("condition", because: "or 'alert:', 'webhook:', 'cron:'") {

@@ -129,6 +129,9 @@ package struct AlertSyntax: Sendable {
     package var catchUp: Spanned<CatchUp>?
     package var cooldown: Spanned<Milliseconds>?
     package var limit: Spanned<RateLimit>?
+    package var identifiedBy: [Spanned<String>]
+    /// The labels of a recovery, with one pair for each of their values.
+    package var resolvedWhen: [TextPairSyntax]
 }
 
 /// `unless: { alert: NAME, within: 5m }`.

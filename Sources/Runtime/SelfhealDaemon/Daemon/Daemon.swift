@@ -120,6 +120,7 @@ package struct Daemon: Sendable {
     let pages: DirectPages
     let listenerTLS = ListenerTLS()
     let slackInbox = SlackInbox()
+    let unmatched = UnmatchedEventLog()
 
     package init(control: ControlService, runbooks: [Runbook], dependencies: Dependencies) {
         let engine = control.engine
@@ -289,5 +290,13 @@ extension Daemon: AttachedDaemon {
 
     package func nextRun() -> RunID {
         self.dependencies.nextRun()
+    }
+
+    package func unmatchedEvents(for runbook: String?) -> [String] {
+        self.unmatched.lines(for: runbook, at: self.now)
+    }
+
+    package func warn(event: String, _ message: String) {
+        self.log(.warning, event, message)
     }
 }

@@ -7,7 +7,6 @@ import ControlSocket
 import HTTPService
 package import Logging
 import Monitoring
-import Notifications
 import Peers
 import RunPlan
 import RunVocabulary
@@ -175,12 +174,11 @@ package final class Follower: Sendable {
         guard head.isForAlertmanager, let key = self.configuration().http?.alertmanager else {
             return nil
         }
-        let given = head.header("authorization") ?? ""
         return switch key {
         case .open: .allow(bytes: AlertReader.messageBytes)
-        case .token(let secret) where MessageSignature.areEqual("Bearer \(secret.reveal())", given):
+        case .token(let secret) where SenderToken.isGiven(secret, in: head):
             .allow(bytes: AlertReader.messageBytes)
-        case .token: .refuse(HTTPAnswer(401, "send the token: Authorization: Bearer …\n"))
+        case .token: .refuse(SenderToken.challenge)
         case .signature: nil
         }
     }

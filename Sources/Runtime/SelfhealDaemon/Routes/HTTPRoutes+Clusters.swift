@@ -14,7 +14,7 @@ extension HTTPRoutes {
     func route(_ alerts: [Alert], among runbooks: [[WatchedRunbook]]) -> (routed: [[Wanted]], unmatched: Int) {
         let router = self.monitors[0].current.router
         var routed = runbooks.map { _ in [Wanted]() }
-        var unmatched = 0
+        var (unmatched, lastUnmatched) = (0, [String: Alert]())
         for sent in alerts {
             let concerned = runbooks.indices.flatMap { index in
                 runbooks[index].filter { sent.isFiring ? $0.isConcerned(by: sent) : $0.expects(sent) }
@@ -37,7 +37,13 @@ extension HTTPRoutes {
                 routed[index].append((plan.runbook, alert))
                 isMatched = true
             }
-            unmatched += isMatched || !sent.isFiring ? 0 : 1
+            if !isMatched, sent.isFiring {
+                unmatched += 1
+                lastUnmatched[sent.name] = sent
+            }
+        }
+        for alert in lastUnmatched.values {
+            self.recordUnmatched(alert)
         }
         return (routed, unmatched)
     }

@@ -39,6 +39,9 @@ extension HTTPRoutes {
         var (firstRefusal, refusals) = (AlertReader.Refusal?.none, 0)
         repeat {
             totals.unmatched += message.unwanted
+            if let name = message.lastUnwanted {
+                self.recordUnmatched(Alert(kind: .alert, name: name, labels: [:], isFiring: true, began: ""))
+            }
             hasValidAlerts = hasValidAlerts || !message.alerts.isEmpty
             (firstRefusal, refusals) = (firstRefusal ?? message.refusals.first, refusals + message.refusals.count)
             await self.take(message.alerts, of: request, adding: &totals)
@@ -55,15 +58,26 @@ extension HTTPRoutes {
         return answer.status == 200 ? refusal : answer
     }
 
-    /// Accepts the alerts that runbooks need.
-    ///
-    /// Repeats and resolutions are accepted even when the queue is full.
-    func take(_ alerts: [Alert], of request: HTTPRequest) async -> HTTPAnswer {
+    /// Accepts a webhook if a runbook needs it.
+    func take(webhook: Alert, of request: HTTPRequest) async -> HTTPAnswer {
         var totals = Totals()
-        await self.take(alerts, of: request, adding: &totals)
+        await self.take([webhook], of: request, adding: &totals)
+        if !webhook.isFiring, totals.failure == nil,
+            totals.accepted + totals.duplicate + totals.resolved + totals.overflow == 0
+        {
+            self.recordUnmatched(webhook)
+        }
         return self.answer(request, with: totals)
     }
 
+    /// Remembers an event for `selfheal why`.
+    func recordUnmatched(_ alert: Alert) {
+        self.daemon.unmatched.record(alert, among: self.runbooks, at: self.daemon.now)
+    }
+
+    /// Accepts the alerts that runbooks need.
+    ///
+    /// Repeats and resolutions are accepted even when the queue is full.
     private func take(_ alerts: [Alert], of request: HTTPRequest, adding totals: inout Totals) async {
         let runbooks = self.monitors.map(\.current.watched)
         let (routed, unmatched) = self.route(alerts, among: runbooks)

@@ -155,54 +155,19 @@ struct HTTPRoutes: Sendable {
     }
 
     /// Larger messages are parsed off the event loop.
-    private static let inlineBytes = 64 << 10
+    static let inlineBytes = 64 << 10
 
     @concurrent private func takeLargeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
         await self.takeMessage(request)
     }
 
-    private func webhook(_ name: String, _ request: HTTPRequest) async -> HTTPAnswer {
-        guard let webhook = self.settings?.webhooks.first(where: { $0.name == name }) else {
-            return self.refused(request, HTTPAnswer(404, "there is no webhook with this name\n"))
-        }
-        if let refusal = self.refusal(of: request, webhook.key) {
-            return self.refused(request, refusal)
-        }
-        let identifier: String
-        switch webhook.key {
-        // A replayed message has the same signature, so the signature serves as its deduplication key.
-        case .signature: identifier = request.header(Self.signatureHeader) ?? ""
-        case .token, .open:
-            identifier = request.header("idempotency-key").map { Alert.keyPrefix + $0 } ?? self.daemon.nextRun().text
-        }
-        guard identifier.utf8.count <= 100, !identifier.utf8.contains(0) else {
-            return self.refused(request, HTTPAnswer(400, "an Idempotency-Key can have at most 96 bytes\n"))
-        }
-        do throws(AlertReader.Refusal) {
-            let paths = self.runbooks.flatMap(\.labelNames)
-            let alert = try AlertReader.webhook(name, request.body, identifier: identifier, paths: paths)
-            return await self.take([alert], of: request)
-        } catch {
-            return self.refused(request, HTTPAnswer(400, error.message + "\n"))
-        }
-    }
-
-    private static let signatureHeader = "x-selfheal-signature"
+    static let signatureHeader = "x-selfheal-signature"
 
     /// Returns the response for a sender that fails authentication, or `nil`.
-    private func refusal(of request: HTTPRequest, _ key: HTTPSettings.Key) -> HTTPAnswer? {
+    func refusal(of request: HTTPRequest, _ key: HTTPSettings.Key) -> HTTPAnswer? {
         switch key {
         case .open: return nil
-        case .token(let secret):
-            let given = request.header("authorization") ?? ""
-            let isRight = MessageSignature.areEqual("Bearer \(secret.reveal())", given)
-            return isRight
-                ? nil
-                : HTTPAnswer(
-                    401,
-                    "send the token: Authorization: Bearer …\n",
-                    headers: [HTTPHeader("WWW-Authenticate", "Bearer")]
-                )
+        case .token(let secret): return SenderToken.isGiven(secret, in: request) ? nil : SenderToken.challenge
         case .signature(let secret):
             guard let text = request.header("x-selfheal-timestamp"), let seconds = Int64(text),
                 let given = request.header(Self.signatureHeader)

@@ -14,6 +14,10 @@ package protocol AttachedDaemon: Sendable {
     /// The health of the nodes that have been probed, by name.
     var nodeHealth: [String: HealthModel.Health] { get }
     func nextRun() -> RunID
+    /// Describes the latest alerts and webhooks that matched nothing, for one runbook or for all.
+    func unmatchedEvents(for runbook: String?) -> [String]
+    /// Writes a warning to the daemon's log.
+    func warn(event: String, _ message: String)
 }
 
 /// One of the daemon's monitors.

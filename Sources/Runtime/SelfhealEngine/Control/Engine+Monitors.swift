@@ -56,12 +56,15 @@ extension Engine {
             let prefix = configuration.label(of: scope).map { "[\($0)] " } ?? ""
             lines += text.split(separator: "\n", omittingEmptySubsequences: false).map { prefix + $0 }
         }
+        // An unmatched event belongs to no cluster, so a caller who may read only one cluster does not see it.
+        let showsUnmatched = name == nil || !configuration.hasSeveralClusters
+        let unmatched = showsUnmatched ? self.daemon?.unmatchedEvents(for: runbook) ?? [] : []
         guard lines.isEmpty else {
-            return lines.joined(separator: "\n")
+            return (lines + unmatched).joined(separator: "\n")
         }
         let place = name.map { " in cluster \($0)" } ?? ""
         guard let runbook else {
-            return "no runbook is watched\(place)"
+            return (["no runbook is watched\(place)"] + unmatched).joined(separator: "\n")
         }
         let fix = "add it to 'watch: { runbooks: […] }' in the configuration"
         let fit = name == nil ? "" : ", and check with 'selfheal plan --cluster' that it fits"
