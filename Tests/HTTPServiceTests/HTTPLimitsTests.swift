@@ -51,7 +51,7 @@ import Testing
         #expect(try await served.status("GET / HTTP/1.1\r\nHost: a\r\n\(some)\r\n") == "431")
         let many = String(repeating: "a: b\r\n", count: 100)
         #expect(try await served.status("GET / HTTP/1.1\r\nHost: a\r\n\(many)\r\n") == "431")
-        #expect(try await served.status("GET /\(long.prefix(3_000)) HTTP/1.1\r\nHost: a\r\n\r\n") == "414")
+        #expect(try await served.status("GET /\(long.prefix(9_000)) HTTP/1.1\r\nHost: a\r\n\r\n") == "414")
         // Trailers after the body.
         let chunked = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n"
         #expect(try await served.status("\(chunked)\(some)\r\n") == "431")

@@ -31,7 +31,11 @@ import Testing
     }
 
     /// Returns the token's subject, or the reason for its refusal.
-    private func verdict(_ token: String, algorithms: [String] = ["ES256"]) async throws -> String {
+    private func verdict(
+        _ token: String,
+        algorithms: [String] = ["ES256"],
+        issuer: String = "https://id"
+    ) async throws -> String {
         let point = try #require(self.key.parameters)
         let keys: JSON = [
             "keys": [
@@ -40,7 +44,7 @@ import Testing
             ]
         ]
         let registration = OIDCRegistration(
-            issuer: "https://id",
+            issuer: issuer,
             clientID: "us",
             redirectURL: "",
             algorithms: algorithms
@@ -68,6 +72,13 @@ import Testing
     )
     func `each claim is checked`(expected: String, changes: JSON) async throws {
         #expect(try await self.verdict(self.signed(changes)).contains(expected))
+    }
+
+    @Test func `only Google may leave the scheme out of its issuer`() async throws {
+        let token = try await self.signed(["iss": "accounts.google.com"])
+        #expect(try await self.verdict(token, issuer: "https://accounts.google.com") == "1001")
+        #expect(try await self.verdict(token).contains("'iss'"))
+        #expect(try await self.verdict(self.signed(["iss": "id"])).contains("'iss'"))
     }
 
     @Test func `only the provider's key and an allowed algorithm are accepted`() async throws {

@@ -45,7 +45,7 @@ package struct IDToken: Sendable {
         let (audience, client) = (claims["aud"]?.texts ?? [], registration.clientID)
         let subject = claims["sub"]?.stringValue ?? ""
         let checks: [(claim: String, isValid: Bool)] = [
-            ("iss", claims["iss"]?.stringValue == registration.issuer),
+            ("iss", Self.isIssuer(claims["iss"], of: registration)),
             ("aud", audience.contains(client)),
             ("azp", claims["azp"].map { $0.stringValue == client } ?? (audience.count == 1)),
             ("nonce", claims["nonce"]?.stringValue == nonce),
@@ -60,6 +60,28 @@ package struct IDToken: Sendable {
             throw OIDCFailure("the ID token's claim '\(claim)' is invalid; check \(subject)")
         }
         (self.subject, self.claims) = (subject, claims)
+    }
+
+    /// Returns the claims of an access token, if the provider has signed it for the same user and client.
+    ///
+    /// Keycloak puts roles only there, unless its mappers are changed.
+    func accessClaims(in text: String, keys: JSON, _ registration: OIDCRegistration) async -> JSON? {
+        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count == 3, let header = Self.decoded(parts[0]), let claims = Self.decoded(parts[1]),
+            let algorithm = header["alg"]?.stringValue, registration.algorithms.contains(algorithm),
+            header["crit"] == nil, Self.isIssuer(claims["iss"], of: registration),
+            claims["sub"]?.stringValue == self.subject, claims["azp"]?.stringValue == registration.clientID,
+            await Self.isSigned(text, with: algorithm, keyID: header["kid"], by: keys)
+        else {
+            return nil
+        }
+        return claims
+    }
+
+    /// Google documents both spellings of its issuer.
+    private static func isIssuer(_ claim: JSON?, of registration: OIDCRegistration) -> Bool {
+        let (issuer, google) = (claim?.stringValue, "accounts.google.com")
+        return issuer == registration.issuer || issuer == google && registration.issuer == "https://\(google)"
     }
 
     private static func decoded(_ part: Substring) -> JSON? {

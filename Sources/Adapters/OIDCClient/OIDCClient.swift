@@ -37,6 +37,14 @@ package struct OIDCRegistration: Hashable, Sendable {
     }
 }
 
+/// A user whom the provider has authenticated.
+package struct OIDCUser: Hashable, Sendable {
+    package let subject: String
+    package var groups: [String] = []
+    /// The reason that the claim with the groups could not be read, and the fix.
+    package var groupsProblem: String?
+}
+
 /// One sign-in.
 ///
 /// Its state, nonce and PKCE verifier are derived from a random secret in the browser's cookie, so an attempt needs no memory on the server.
@@ -100,7 +108,7 @@ package final class OIDCClient: Sendable {
         from attempt: OIDCAttempt,
         _ registration: OIDCRegistration,
         at now: Instant
-    ) async throws(OIDCFailure) -> (subject: String, groups: [String]) {
+    ) async throws(OIDCFailure) -> OIDCUser {
         // Comparing digests keeps the time independent of the state.
         guard ContentDigest(of: (query["state"] ?? "").utf8) == ContentDigest(of: attempt.state.utf8) else {
             throw OIDCFailure("the provider's answer belongs to another sign-in; start again")
@@ -125,19 +133,49 @@ package final class OIDCClient: Sendable {
             at: now
         )
         guard let claim = registration.groupsClaim else {
-            return (token.subject, [])
+            return OIDCUser(subject: token.subject)
         }
-        var groups = token.claims[claim]
-        if groups == nil, provider["userinfo_endpoint"] != nil, let access = tokens["access_token"]?.stringValue {
-            let url = try Self.endpoint("userinfo_endpoint", in: provider, registration)
-            let request = HTTPRequest(url: url, headers: [HTTPHeader("Authorization", "Bearer \(access)")])
-            let info = try await self.send(request, registration)
-            guard info["sub"]?.stringValue == token.subject else {
-                throw OIDCFailure("the provider's user info describes another user than its ID token")
+        var sources = [token.claims]
+        var found = GroupsClaim(claim, in: token.claims)
+        if found == .missing, let access = tokens["access_token"]?.stringValue {
+            if provider["userinfo_endpoint"] != nil {
+                sources.append(try await self.userInfo(of: token, with: access, for: claim, provider, registration))
             }
-            groups = info[claim]
+            if let claims = await token.accessClaims(in: access, keys: keys, registration) {
+                sources.append(claims)
+            }
+            found = sources.map { GroupsClaim(claim, in: $0) }.first { $0 != .missing } ?? .missing
         }
-        return (token.subject, groups?.texts ?? [])
+        let known = sources.flatMap { ($0.members ?? []).map(\.name) }
+        return OIDCUser(
+            subject: token.subject,
+            groups: found.names,
+            groupsProblem: found.problem(of: claim, among: known)
+        )
+    }
+
+    private func userInfo(
+        of token: IDToken,
+        with accessToken: String,
+        for claim: String,
+        _ provider: JSON,
+        _ registration: OIDCRegistration
+    ) async throws(OIDCFailure) -> JSON {
+        let url = try Self.endpoint("userinfo_endpoint", in: provider, registration)
+        let request = HTTPRequest(url: url, headers: [HTTPHeader("Authorization", "Bearer \(accessToken)")])
+        let info: JSON
+        do throws(OIDCFailure) {
+            info = try await self.send(request, registration)
+        } catch {
+            throw OIDCFailure(
+                "the ID token has no claim '\(claim)', and the user info cannot be read: \(error.message)",
+                isUnavailable: error.isUnavailable
+            )
+        }
+        guard info["sub"]?.stringValue == token.subject else {
+            throw OIDCFailure("the provider's user info describes another user than its ID token")
+        }
+        return info
     }
 
     private func exchange(

@@ -120,7 +120,8 @@ package struct HTTPLimits: Hashable, Sendable {
     package var connections = 128
     /// The limit for a request's path, header names and header values together.
     package var headBytes = 16 << 10
-    package var pathBytes = 2 << 10
+    /// The limit for a path with its query, which can hold an identity provider's code of several thousand bytes.
+    package var pathBytes = 8 << 10
     package var headers = 64
     package var bodyBytes = 1 << 20
     /// The time allowed from a request's first byte to its last.

@@ -63,7 +63,12 @@ extension KeyTable {
             Key("client_id", .text, required: true, "The id of the client that is registered with the provider."),
             Key("client_secret", .text, "The client's secret. A public client has none."),
             Key("scopes", .texts, "The scopes to request besides 'openid', such as the one that provides groups."),
-            Key("groups_claim", .text, default: "groups", "The claim that lists the user's groups."),
+            Key(
+                "groups_claim",
+                .text,
+                default: "groups",
+                "The claim that lists the user's groups, or its path, such as realm_access.roles."
+            ),
             Key("groups", .map(.texts), "The roles of each group."),
             Key(
                 "algorithms",

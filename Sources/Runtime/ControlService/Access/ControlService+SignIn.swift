@@ -54,7 +54,7 @@ extension ControlService {
     ) async throws(ControlFailure) -> Session {
         let configuration = self.configuration
         let registration = try configuration.registration(returningTo: path)
-        let found: (subject: String, groups: [String])
+        let found: OIDCUser
         do throws(OIDCFailure) {
             let now = self.engine.clock.now + self.engine.clock.offset
             found = try await self.oidc.user(returningWith: query, from: OIDCAttempt(attempt), registration, at: now)
@@ -63,8 +63,13 @@ extension ControlService {
         }
         let groups = Set(found.groups).filter { configuration.oidc?.groupRoles[$0] != nil }.sorted()
         let user = ProviderUser(issuer: registration.issuer, subject: found.subject, groups: groups)
+        if let problem = found.groupsProblem {
+            let message = "the user with the subject '\(found.subject.printable)' has no roles from groups: \(problem)"
+            self.engine.daemon?.warn(event: "sign_in_claim", message)
+        }
+        let advice = found.advice(onClaim: registration.groupsClaim)
         return try await ControlFailure.describing {
-            try await self.credentials.startSession(of: user, in: configuration)
+            try await self.credentials.startSession(of: user, in: configuration, orAdvise: advice)
         }
     }
 
@@ -89,6 +94,26 @@ extension SelfhealConfiguration {
         registration.groupsClaim = oidc.groupRoles.isEmpty ? nil : oidc.groupsClaim
         registration.authorities = oidc.authorities
         return registration
+    }
+}
+
+extension OIDCUser {
+    /// The number of groups that a refusal lists.
+    private static let groupsShown = 10
+
+    /// Says how to give the user access, in case they have none.
+    fileprivate func advice(onClaim claim: String?) -> String {
+        let listing = "add the subject as 'oidc_subject' under 'people:'"
+        if let problem = self.groupsProblem {
+            return "\(problem). Otherwise, \(listing)"
+        }
+        let advice = "\(listing), or map one of the user's groups under 'security.oidc.groups'"
+        guard let claim else {
+            return advice
+        }
+        let shown = self.groups.prefix(Self.groupsShown).map { "'\($0.prefix(100).printable)'" }.joined(separator: ", ")
+        let more = self.groups.count > Self.groupsShown ? " and \(self.groups.count - Self.groupsShown) more" : ""
+        return "the claim '\(claim)' has \(shown.isEmpty ? "no groups" : shown)\(more); \(advice)"
     }
 }
 

@@ -270,7 +270,11 @@ struct CredentialService: Sendable {
     }
 
     /// Signs in a user whom the identity provider has verified, and replaces the groups of their earlier sign-ins.
-    func startSession(of user: ProviderUser, in configuration: SelfhealConfiguration) async throws -> Session {
+    func startSession(
+        of user: ProviderUser,
+        in configuration: SelfhealConfiguration,
+        orAdvise advice: String
+    ) async throws -> Session {
         let person = configuration.person(of: user)
         try await self.users.change { users in
             users.removeAll { $0.subject == user.subject || configuration.person(of: $0) == nil }
@@ -283,12 +287,7 @@ struct CredentialService: Sendable {
             let caller = Principal.reader(user.unlistedName, by: .session(id: "none"))
             let reason = "the user with the subject '\(user.subject.printable)' has no access"
             await self.accessLog.record(AccessRecord(principal: caller, operation: "single sign-on", refusal: reason))
-            throw ControlFailure(
-                .forbidden,
-                reason,
-                help:
-                    "add it as 'oidc_subject' under 'people:', or map one of the user's groups under 'security.oidc.groups'"
-            )
+            throw ControlFailure(.forbidden, reason, help: advice)
         }
         let holder = (person?.name ?? user.unlistedName, person != nil)
         return Session(
