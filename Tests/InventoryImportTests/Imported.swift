@@ -14,11 +14,11 @@ struct Imported {
     let omissions: [Omission]
     let nodes: [Node]
 
-    init(_ source: String, groupVariables: [String: String] = [:]) throws {
-        try self.init(bytes: Array(source.utf8), groupVariables: groupVariables)
+    init(_ source: String, groupVariables: [String: String] = [:], files: [String: String] = [:]) throws {
+        try self.init(bytes: Array(source.utf8), groupVariables: groupVariables, files: files)
     }
 
-    init(bytes: [UInt8], groupVariables: [String: String] = [:]) throws {
+    init(bytes: [UInt8], groupVariables: [String: String] = [:], files: [String: String] = [:]) throws {
         let source = SourceText(path: "hosts", bytes: bytes)
         let inventory: ImportedInventory
         if InventoryFormat(of: source) == .sshConfig {
@@ -28,7 +28,11 @@ struct Imported {
             for (name, text) in groupVariables {
                 ansible.add(variables: SourceText(path: name, bytes: Array(text.utf8)), entry: name, in: .groups)
             }
-            inventory = try ansible.converted()
+            let read = { (path: String) in files[path].map { SourceText(path: path, bytes: Array($0.utf8)) } }
+            if let settings = read("ansible.cfg") {
+                ansible.add(settings: settings)
+            }
+            inventory = try ansible.converted(reading: read)
         }
         let fallback = ConfigurationWriter.Fallback(user: "me", identityFile: "/keys/default")
         self.text = try ConfigurationWriter.text(of: inventory, from: "hosts", fallback: fallback)

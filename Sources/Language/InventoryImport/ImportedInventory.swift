@@ -10,6 +10,8 @@ package struct ImportedInventory: Hashable, Sendable {
 
     package var nodes: [ImportedNode] = []
     package var clusterID: String?
+    /// The `ansible.cfg` whose settings were applied.
+    package var settingsFile: String?
     /// The parts of the source that the configuration does not contain, in the order found.
     package private(set) var omissions: [Omission] = []
     private var reported: Set<Omission> = []
@@ -19,6 +21,13 @@ package struct ImportedInventory: Hashable, Sendable {
         let omission = Omission(place: place, subject: subject, reason: reason)
         if self.reported.insert(omission).inserted {
             self.omissions.append(omission)
+        }
+    }
+
+    /// Lists options of an `ssh` command by their names.
+    mutating func omit(sshOptions names: [String], at place: SourceLine) {
+        for name in names {
+            self.omit("SSH option \(name)", at: place, because: "it has no equivalent that can be imported")
         }
     }
 
@@ -64,6 +73,15 @@ package struct SSHLogin: Hashable, Sendable {
     package var user: String?
     package var port: Int?
     package var identityFile: String?
+
+    /// Returns these settings, with those of `other` where they have none.
+    func filled(from other: SSHLogin) -> SSHLogin {
+        SSHLogin(
+            user: self.user ?? other.user,
+            port: self.port ?? other.port,
+            identityFile: self.identityFile ?? other.identityFile
+        )
+    }
 }
 
 /// A host through which another host is reached.

@@ -11,7 +11,9 @@ package struct SSHConfigFile {
         let arguments: [String]
         let place: SourceLine
 
-        var key: String { self.keyword.lowercased() }
+        var isProxyCommand: Bool { self.keyword.lowercased() == "proxycommand" }
+        /// `ProxyCommand` shares the key of `ProxyJump`, because the first of the two applies.
+        var key: String { self.isProxyCommand ? "proxyjump" : self.keyword.lowercased() }
         var subject: String { "keyword \(self.keyword.quotedIfPlain)" }
 
         /// Parses `Keyword value` or `Keyword=value`.
@@ -39,7 +41,7 @@ package struct SSHConfigFile {
     private var wildcardBlocks = [0]
     private var aliases: [(name: String, place: SourceLine)] = []
     private var usedBlocks: Set<Int> = [0]
-    private var result = ImportedInventory()
+    private(set) var result = ImportedInventory()
 
     static func isOne(_ source: SourceText) -> Bool {
         source.lines.contains { place, line in
@@ -55,8 +57,8 @@ package struct SSHConfigFile {
         var file = try Self(source)
         var names: Set<String> = []
         for (alias, place) in file.aliases {
-            guard let (host, jumps) = file.resolve(JumpHost(address: alias), depth: 0) else {
-                let reason = "its HostName, Port or ProxyJump cannot be converted"
+            guard let (host, jumps) = file.resolve(JumpHost(address: alias)) else {
+                let reason = "its HostName, Port, ProxyJump or ProxyCommand cannot be converted"
                 file.result.omit("host \(alias.quotedIfPlain)", at: place, because: reason)
                 continue
             }
@@ -71,7 +73,7 @@ package struct SSHConfigFile {
         return file.result
     }
 
-    private init(_ source: SourceText) throws(ImportFailure) {
+    init(_ source: SourceText) throws(ImportFailure) {
         self.blocks = [Block(patterns: ["*"], place: source.whole)]
         for (place, line) in source.lines {
             guard let setting = Setting(line, at: place) else {
@@ -135,34 +137,50 @@ package struct SSHConfigFile {
         return found
     }
 
-    /// Applies the file to a host, whose own user and port take precedence.
+    /// Applies the file to a host, whose own login and jump hosts take precedence.
     ///
     /// Returns `nil` if the route to the host is unknown, because a guess could send commands to another machine.
-    private mutating func resolve(_ given: JumpHost, depth: Int, isFirstHop: Bool = true) -> (JumpHost, [JumpHost])? {
+    mutating func resolve(_ given: JumpHost, over ownHops: [JumpHost]? = nil, depth: Int = 0) -> (JumpHost, [JumpHost])?
+    {
         let settings = self.settings(of: given.address)
         var host = given
         host.address = settings["hostname"]?.arguments[0].replacing("%h", with: given.address) ?? given.address
         host.login.user = given.login.user ?? self.value(settings["user"]) { $0.isAccount ? $0 : nil }
         host.login.port = given.login.port ?? settings["port"]?.arguments[0].asPort
-        host.login.identityFile = self.value(settings["identityfile"]) { text in
+        let identityFile = self.value(settings["identityfile"]) { text in
             let path = text.replacing("%d", with: "~").replacing("%h", with: host.address)
             return path.isKeyPath && path != "none" ? path : nil
         }
+        host.login.identityFile = given.login.identityFile ?? identityFile
         guard Characters.isHost(host.address), settings["port"] == nil || host.login.port != nil,
             depth <= JumpHost.limit,
-            let hops = JumpHost.chain(isFirstHop ? settings["proxyjump"]?.arguments[0] ?? "none" : "none")
+            let hops = ownHops ?? self.hops(settings["proxyjump"], remoteUser: host.login.user)
         else {
             return nil
         }
         var jumps: [JumpHost] = []
         // A wildcard block may name the jump host as its own jump host.
         for hop in hops.prefix(while: { $0.address != given.address }) {
-            guard let (jump, before) = self.resolve(hop, depth: depth + 1, isFirstHop: jumps.isEmpty) else {
+            guard let (jump, before) = self.resolve(hop, over: jumps.isEmpty ? nil : [], depth: depth + 1) else {
                 return nil
             }
             jumps += before + [jump]
         }
         return jumps.count <= JumpHost.limit ? (host, jumps) : nil
+    }
+
+    /// Returns the jump hosts of a `ProxyJump` or `ProxyCommand`, or `nil` if it cannot be converted.
+    private mutating func hops(_ setting: Setting?, remoteUser: String?) -> [JumpHost]? {
+        guard let setting, setting.isProxyCommand else {
+            return JumpHost.chain(setting?.arguments[0] ?? "none")
+        }
+        let proxy = SSHArguments.proxy(setting.arguments, remoteUser: remoteUser)
+        self.result.omit(sshOptions: proxy.unconverted, at: setting.place)
+        guard case .jumps(let hops) = proxy.route else {
+            self.result.omit(setting.subject, at: setting.place, because: SSHRoute.limits)
+            return nil
+        }
+        return hops
     }
 
     private mutating func value(_ setting: Setting?, _ convert: (String) -> String?) -> String? {

@@ -89,6 +89,9 @@ struct ImportCommand: AsyncParsableCommand {
         }
         try self.write(text)
         Terminal.printMessage("imported \(inventory.nodes.count.counted("node"))")
+        if let path = inventory.settingsFile {
+            Terminal.printMessage("note: the settings of \(path) were applied")
+        }
         guard fallback != nil else {
             return
         }

@@ -1,8 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import SelfhealConfiguration
-
 /// Converts hosts to nodes.
 extension AnsibleInventory {
     private static let implicitGroups: Set<String> = ["all", "ungrouped"]
@@ -17,7 +15,12 @@ extension AnsibleInventory {
     ]
 
     /// Returns the nodes, with their groups as roles and their variables applied in Ansible's order.
-    package func converted() throws(ImportFailure) -> ImportedInventory {
+    ///
+    /// `read` returns the file that an SSH option `-F` names, or `nil` if it cannot be read.
+    package func converted(
+        reading read: @escaping (String) -> SourceText? = { _ in nil }
+    ) throws(ImportFailure) -> ImportedInventory {
+        var files = AnsibleHost.SSHFiles(read: read)
         var result = self.result
         let depths = try self.depths()
         let parents = Set(self.groups.values.flatMap(\.parents))
@@ -32,8 +35,8 @@ extension AnsibleInventory {
             used.formUnion(groups)
             let inherited = groups.compactMap { self.groups[$0] }
             let variables = inherited.flatMap(\.variables) + inherited.flatMap(\.fileVariables) + host.variables
-            guard var node = HostConversion.node(named: name, variables, &result) else {
-                let reason = "its 'ansible_host' or 'ansible_port' cannot be converted"
+            guard var node = AnsibleHost.node(named: name, self.settings + variables, &files, &result) else {
+                let reason = "its address, port or route cannot be converted"
                 result.omit("host \(name.quotedIfPlain)", at: host.place, because: reason)
                 continue
             }
@@ -44,6 +47,9 @@ extension AnsibleInventory {
             for part in Self.services(of: node, in: direct, at: host.place, &claimed, &result) {
                 result.add(part, at: host.place, names: &names)
             }
+        }
+        for omission in files.omissions {
+            result.omit(omission.subject, at: omission.place, because: omission.reason)
         }
         for (name, group) in self.groups.sorted(by: { $0.key < $1.key }) where !used.contains(name) {
             result.omit("group \(name.quotedIfPlain)", at: group.place, because: "it has no hosts")
@@ -126,94 +132,5 @@ extension AnsibleInventory {
             return (depths[name] ?? 1, priority.flatMap { Int($0) } ?? 1, name)
         }
         return ranks.sorted { $0 < $1 }.map(\.2)
-    }
-}
-
-/// Applies the variables of one host to its node.
-private struct HostConversion {
-    private static let trueWords = ["true", "yes", "on", "1"]
-    private static let falseWords = ["false", "no", "off", "0"]
-    private static let invalid = "its value is invalid"
-
-    private var node: ImportedNode
-    private var becomes = false
-    private var becomeUser: String? = "root"
-
-    /// Returns `nil` if the address is unknown, because a guess could send commands to another machine.
-    static func node(
-        named name: String,
-        _ variables: [AnsibleVariable],
-        _ result: inout ImportedInventory
-    ) -> ImportedNode? {
-        var conversion = Self(node: ImportedNode(name: name, host: name))
-        var isReachable = true
-        for (name, variable) in Dictionary(variables.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
-            .sorted(by: { $0.key < $1.key })
-        {
-            guard let reason = variable.problem ?? conversion.apply(variable) else {
-                continue
-            }
-            result.omit(variable.subject, at: variable.place, because: reason)
-            isReachable = isReachable && name != "ansible_host" && name != "ansible_port"
-            if name == "ansible_become_user" {
-                conversion.becomeUser = nil
-            }
-        }
-        conversion.node.become = conversion.becomes ? conversion.becomeUser : nil
-        return isReachable ? conversion.node : nil
-    }
-
-    /// Returns the reason if the variable is not converted.
-    private mutating func apply(_ variable: AnsibleVariable) -> String? {
-        let value = variable.value ?? ""
-        switch variable.name {
-        case "ansible_host":
-            guard Characters.isHost(value) else { return Self.invalid }
-            self.node.host = value
-        case "ansible_port":
-            guard let port = value.asPort else { return Self.invalid }
-            self.node.login.port = port
-        case "ansible_user":
-            guard value.isAccount else { return Self.invalid }
-            self.node.login.user = value
-        case "ansible_ssh_private_key_file":
-            guard value.isKeyPath else { return Self.invalid }
-            self.node.login.identityFile = value
-        case "ansible_become":
-            guard (Self.trueWords + Self.falseWords).contains(value.lowercased()) else { return Self.invalid }
-            self.becomes = Self.trueWords.contains(value.lowercased())
-        case "ansible_become_user":
-            guard value.isAccount else { return Self.invalid }
-            self.becomeUser = value
-        case "ansible_become_method": return value == "sudo" ? nil : "the imported nodes use sudo"
-        case "ansible_connection":
-            return ["ssh", "smart", "paramiko"].contains(value) ? nil : "Selfheal reaches nodes only over SSH"
-        case "ansible_ssh_common_args", "ansible_ssh_extra_args": return self.apply(sshArguments: value)
-        case "ansible_group_priority": return Int(value) == nil ? Self.invalid : nil
-        case let name where name.hasPrefix("ansible_"): return "Selfheal has no such setting"
-        case _ where !variable.isLabel: return "only short, plain values become labels, because others may hold secrets"
-        case "datacenter": self.node.datacenter = value
-        case "rack": self.node.rack = value
-        default: self.node.labels[variable.name] = value
-        }
-        return nil
-    }
-
-    /// Takes the jump hosts from `-J` or `-o ProxyJump=`.
-    private mutating func apply(sshArguments text: String) -> String? {
-        guard var words = text[...].words?[...] else {
-            return Self.invalid
-        }
-        var reason: String?
-        while let word = words.popFirst() {
-            let option = word == "-o" || word == "-J" ? word + (words.popFirst() ?? "") : word
-            let prefix = ["-J", "-oProxyJump=", "-oProxyJump "].first { option.hasPrefix($0) }
-            if let prefix, let jumps = JumpHost.chain(String(option.dropFirst(prefix.count))) {
-                self.node.jumps = jumps
-            } else {
-                reason = "of its SSH options, only a ProxyJump with up to \(JumpHost.limit) hosts is converted"
-            }
-        }
-        return reason
     }
 }

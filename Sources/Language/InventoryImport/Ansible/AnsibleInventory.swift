@@ -30,6 +30,8 @@ package struct AnsibleInventory {
 
     var groups: [String: Group]
     var hosts: [String: Host] = [:]
+    /// The variables that `ansible.cfg` stands for, which all others override.
+    var settings: [AnsibleVariable] = []
     /// The names of the hosts in file order.
     private(set) var hostNames: [String] = []
     private var memberships = 0

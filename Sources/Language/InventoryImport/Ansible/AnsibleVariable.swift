@@ -9,7 +9,8 @@ struct AnsibleVariable {
     private static let aliases = [
         "ansible_ssh_host": "ansible_host", "ansible_ssh_port": "ansible_port", "ansible_ssh_user": "ansible_user",
         "ansible_private_key_file": "ansible_ssh_private_key_file", "ansible_sudo": "ansible_become",
-        "ansible_sudo_user": "ansible_become_user",
+        "ansible_sudo_user": "ansible_become_user", "ansible_become_pass": "ansible_become_password",
+        "ansible_sudo_pass": "ansible_become_password", "ansible_sudo_password": "ansible_become_password",
     ]
     /// Parts of names that suggest a secret, erring towards leaving a variable out.
     private static let secretWords = [
@@ -26,14 +27,35 @@ struct AnsibleVariable {
     /// `nil` for a list or a mapping.
     var value: String?
     let place: SourceLine
+    /// The variable as a message names it.
+    var subject: String
 
     init(name: String, value: String?, place: SourceLine) {
         self.name = Self.aliases[name] ?? name
         self.value = value
         self.place = place
+        self.subject = "variable \(name.quotedIfPlain)"
     }
 
-    var subject: String { "variable \(self.name.quotedIfPlain)" }
+    /// Returns the variable with each `{{ NAME }}` replaced, if the other variable could be a label.
+    func expanded(with variables: [String: AnsibleVariable], host: String) -> AnsibleVariable {
+        guard var rest = self.value?[...] else {
+            return self
+        }
+        var text = ""
+        while let open = rest.firstRange(of: "{{"), let close = rest[open.upperBound...].firstRange(of: "}}") {
+            let name = String(rest[open.upperBound..<close.lowerBound].trimmed)
+            let plain = variables[name].flatMap { $0.problem == nil && $0.isLabel ? $0.value : nil }
+            guard let value = name == "inventory_hostname" ? host : plain else {
+                return self
+            }
+            text += String(rest[..<open.lowerBound]) + value
+            rest = rest[close.upperBound...]
+        }
+        var variable = self
+        variable.value = text + String(rest)
+        return variable
+    }
 
     /// The reason that the value cannot be used anywhere, or `nil`.
     var problem: String? {
