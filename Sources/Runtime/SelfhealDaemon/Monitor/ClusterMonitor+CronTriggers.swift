@@ -18,7 +18,12 @@ extension ClusterMonitor {
     }
 
     func accept(_ runRequests: [RunRequest]) async {
-        defer { self.health.update { $0.timesArriving -= 1 } }
+        defer {
+            self.health.update { reading in
+                reading.timesArriving -= 1
+                reading.timesAccepted += 1
+            }
+        }
         for attempt in 1...Self.acceptAttempts {
             do {
                 let taken = try await self.engine.take(
@@ -49,7 +54,8 @@ extension ClusterMonitor {
     struct Checkpoint {
         static let pause = Duration.seconds(30)
 
-        var isMissing = true
+        /// The count of accepted occurrences at the last checkpoint; `nil` before the first.
+        var timesAccepted: Int?
         /// The condition state that was last persisted.
         var conditions: [String: ConditionSnapshot]?
         var decisions: [String: [Decision]] = [:]
@@ -74,6 +80,8 @@ extension ClusterMonitor {
     }
 
     /// Persists the time up to which all cron occurrences were handled, excluding those that are still being stored.
+    ///
+    /// An occurrence is followed by a checkpoint at once, or the next daemon would report it as missed.
     func checkpoint(_ mark: inout Checkpoint) async {
         let reading = self.health.now
         if reading.conditions != mark.conditions, reading.timesHandled > Instant(milliseconds: 0) {
@@ -88,11 +96,11 @@ extension ClusterMonitor {
         await self.persist(reading.decisions, &mark)
         await self.persistObservedFirings()
         guard reading.timesArriving == 0, reading.timesHandled > Instant(milliseconds: 0),
-            mark.isMissing || ContinuousClock.now - mark.last >= Checkpoint.pause
+            mark.timesAccepted != reading.timesAccepted || ContinuousClock.now - mark.last >= Checkpoint.pause
         else {
             return
         }
-        mark.isMissing = false
+        mark.timesAccepted = reading.timesAccepted
         mark.last = .now
         do {
             try await self.engine.setWatchedUntil(reading.timesHandled, in: self.scope)

@@ -23,6 +23,8 @@ final class MonitorHealth: Sendable {
         /// The time up to which cron occurrences were handled, and the number that are still being stored.
         var timesHandled = Instant(milliseconds: 0)
         var timesArriving = 0
+        /// The number of batches of occurrences that have been stored or given up.
+        var timesAccepted = 0
         /// The condition state to persist across a restart.
         var conditions: [String: ConditionSnapshot] = [:]
         /// The latest decisions for each runbook.
