@@ -91,6 +91,11 @@ extension Project {
         #expect(period["failing_nodes"]?[0]?["last_run"]?.stringValue == failed)
         let table = try await self.project.run("report", "--since", "1h").output
         #expect(table.contains("| repair | 3 | 66% | 2 | 1 | 0 | 0 | 0 | 0 |"), "\(table)")
+        #expect(
+            try await self.project.run("report", "--since", "2020-01-02T03:04+01:00").output.contains(
+                "2020-01-02 02:04"
+            )
+        )
         #expect(try await self.project.run("report", "--since", "1ms").output.contains("No run started"))
     }
 

@@ -93,6 +93,9 @@ import Testing
         #expect(zone.moment(of: to).elapsed(since: zone.moment(of: from)) == .minutes(120))
         #expect(zone.text(zone.moment(of: to)) == "1970-03-29 04:00")
         // 02:30 does not exist on that day, and maps to the moment of the transition.
+        // An offset overrides the zone, and a date at the end includes its day.
+        #expect(zone.moment(of: try #require(ClockTime("1970-03-29T02:00:00Z"))) == zone.moment(of: to))
+        #expect(zone.text(zone.moment(of: try #require(ClockTime("1970-03-29", isEnd: true)))) == "1970-03-30 00:00")
         let never = try #require(ClockTime("1970-03-29 02:30"))
         #expect(zone.text(zone.moment(of: never)) == "1970-03-29 03:00")
     }

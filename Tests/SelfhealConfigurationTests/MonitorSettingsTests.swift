@@ -113,6 +113,7 @@ import Testing
         ("watch: { maintenance: [❶{ cron: 0 3 * * * }❶] }", 544),
         ("watch: { maintenance: [{ from: 2026-11-22 01:00, to: ❶2026-11-22 01:00❶ }] }", 544),
         ("watch: { maintenance: [{ from: ❶2026-02-30 01:00❶, to: 2026-11-22 01:00 }] }", 545),
+        ("watch: { maintenance: [{ from: 2026-11-22T01:00Z, to: ❶2026-11-22T03:00❶ }] }", 544),
         ("watch: { maintenance: [{ from: ❶tomorrow❶, to: 2026-11-22 01:00 }] }", 545),
         ("watch: { maintenance: [{ cron: 0 3 * * ❶funday❶, lasts: 2h }] }", 546),
         ("watch: { maintenance: [{ cron: 0 3 * * *, lasts: ❶8d❶ }] }", 544),

@@ -54,7 +54,7 @@ import Testing
             try await site.call("/runs?search=greet&before=\(last)", as: token).json["runs"]?[0]?["run"]
                 == .string(first)
         )
-        for query in ["since=2026-02-30", "until=20261121", "since=1h&until=2h", "state=failed&outcome=failed"] {
+        for query in ["since=2026-02-30", "until=11/12/2026", "since=1h&until=2h", "state=failed&outcome=failed"] {
             #expect(try await site.call("/runs?\(query)", as: token).status == 400, "\(query)")
         }
         #expect(try await site.project.run("runs", "--outcome", "fine").status == 2)

@@ -17,6 +17,14 @@ extension RunQuery {
         return start..<end
     }
 
+    /// Returns the start of a period that lasts until now.
+    package static func start(since text: String, at now: Instant) throws(ControlFailure) -> Instant {
+        guard let start = try self.span(of: text, named: "since", at: now)?.lowerBound, start < now.milliseconds else {
+            throw ControlFailure(.invalid, "'since' must be in the past, such as 30d or 2026-11-21")
+        }
+        return Instant(milliseconds: max(0, start))
+    }
+
     /// Returns the time that a text names, such as the whole day of a date.
     private static func span(
         of text: String?,
@@ -26,39 +34,30 @@ extension RunQuery {
         guard let text else {
             return nil
         }
-        // Shorter numbers are more likely a date without hyphens, or Unix seconds.
+        // A shorter number is a date without hyphens.
+        let digits = text.hasPrefix("@") ? text.dropFirst() : text[...]
+        if digits.utf8.count == 10, let seconds = Int64(digits), seconds > 0 {
+            return seconds * 1_000..<(seconds + 1) * 1_000
+        }
         if (12...15).contains(text.utf8.count), let milliseconds = Int64(text), milliseconds > 0 {
             return milliseconds..<milliseconds + 1
         }
-        if let age = Milliseconds(text: text), age >= .zero {
+        if let daysAgo = ["today", "yesterday"].firstIndex(of: text) {
+            let day = CivilTime.secondsPerDay * 1_000
+            let start = (CivilTime.floor(now.milliseconds, by: day) - Int64(daysAgo)) * day
+            return start..<start + day
+        }
+        if let age = text == "now" ? Milliseconds.zero : Milliseconds(text: text), age >= .zero {
             let moment = max(0, now.milliseconds - age.count)
             return moment..<moment + 1
         }
-        guard let span = self.calendarSpan(of: text) else {
+        guard let span = WrittenTime(text)?.span else {
             throw ControlFailure(
                 .invalid,
-                "'\(name)' must be an age such as 12h or 30d, a date such as 2026-11-21, or a UTC time such as "
-                    + "2026-11-21T03:42; got '\(text.prefix(64).printable)'"
+                "'\(name)' must be an age such as 12h or 30d, a date such as 2026-11-21, or a time such as "
+                    + "2026-11-21T03:42 (UTC) or 2026-11-21T04:42+01:00; got '\(text.prefix(64).printable)'"
             )
         }
         return span
-    }
-
-    private static func calendarSpan(of text: String) -> Range<Int64>? {
-        let pattern = /([0-9]{4})-([0-9]{2})-([0-9]{2})(?:[T ]([0-9]{2}):([0-9]{2})(?::([0-9]{2}))?(?:Z| UTC)?)?/
-        guard let match = text.wholeMatch(of: pattern), let year = Int64(match.1), let month = Int(match.2),
-            let day = Int(match.3), (1...12).contains(month),
-            (1...CivilTime.days(inMonth: month, of: year)).contains(day)
-        else {
-            return nil
-        }
-        let clock = [match.4, match.5, match.6].map { $0.flatMap { Int64($0) } ?? 0 }
-        guard clock[0] < 24, clock[1] < 60, clock[2] < 60 else {
-            return nil
-        }
-        let midnight = CivilTime.day(CivilTime.Date(year: year, month: month, day: day)) * CivilTime.secondsPerDay
-        let start = midnight + clock[0] * 3_600 + clock[1] * 60 + clock[2]
-        let length: Int64 = match.4 == nil ? CivilTime.secondsPerDay : match.6 == nil ? 60 : 1
-        return start * 1_000..<(start + length) * 1_000
     }
 }

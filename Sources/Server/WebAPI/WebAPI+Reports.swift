@@ -44,7 +44,10 @@ extension WebAPI {
                 "getPeriodReport",
                 "Statistics about the runs of a period, and the runs that 'autonomy: observe' did not start.",
                 rule: .permission(.read),
-                parameters: [.init(name: "since", description: "The length of the period, such as 30d."), Self.format]
+                parameters: [
+                    .init(name: "since", description: "The start of the period, such as 30d or 2026-11-21."),
+                    Self.format,
+                ]
             ) { call in
                 let length = call.request.query["since"] ?? ""
                 return try await control.read(.periodReport(length: length, isJSON: call.wantsJSON), as: call.principal)

@@ -22,7 +22,10 @@ extension WebAPI {
             name: "node",
             description: "Only runs with a command or parameter for this node. A request reads 1,000 runs."
         ),
-        .init(name: "since", description: "The earliest start: an age (30d), a date, a UTC time or Unix milliseconds."),
+        .init(
+            name: "since",
+            description: "The earliest start: an age (30d), a date, a time (by default UTC) or Unix time."
+        ),
         .init(name: "until", description: "The latest start, in the same forms. A date includes its day."),
         .init(name: "before", description: "The 'next' of the previous page."),
         .init(name: "limit", description: "The size of the page: 1 to 500, and 50 by default.", isNumber: true),

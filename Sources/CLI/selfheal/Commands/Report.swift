@@ -4,6 +4,7 @@
 import ArgumentParser
 import ControlAPI
 import RunVocabulary
+import SystemIO
 
 struct Report: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -25,7 +26,7 @@ struct Report: AsyncParsableCommand {
 
     @Option(
         parsing: .unconditional,
-        help: ArgumentHelp("Report on all runs of a period, such as 30d.", valueName: "duration")
+        help: ArgumentHelp("Report on all runs since this time, such as 30d or 2026-11-21.", valueName: "time")
     )
     var since: String?
 
@@ -45,8 +46,10 @@ struct Report: AsyncParsableCommand {
         guard self.run == nil, !self.asTest else {
             throw ValidationError("--since covers all runs of a period; remove the run's id and --as-test")
         }
-        guard let length = Milliseconds(text: since), length > .zero else {
-            throw ValidationError("--since must be a duration above zero, such as 30d or 12h; got '\(since)'")
+        do {
+            _ = try RunQuery.start(since: since, at: SystemWallClock().now)
+        } catch {
+            throw ValidationError(error.text.replacing("'since'", with: "--since"))
         }
     }
 

@@ -15,7 +15,7 @@ struct Runs: AsyncParsableCommand {
         commandName: "runs",
         abstract: "List runs, newest first.",
         discussion:
-            "A time is an age such as 12h or 30d, a date such as 2026-11-21, or a UTC time such as 2026-11-21T03:42."
+            "A time is an age such as 12h or 30d, a date such as 2026-11-21, or 2026-11-21T03:42, which is UTC without an offset."
     )
 
     private static let outcomes = RunOutcome.allCases.map(\.rawValue) + [RunFilter.unfinishedState]

@@ -8,6 +8,7 @@ import RunReports
 import RunVocabulary
 import SelfhealEngine
 import SocketAPI
+import SystemIO
 
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -32,14 +33,16 @@ struct TokenCommand: ParsableCommand {
         @Option(help: "A note on its purpose.")
         var label = ""
 
-        @Option(help: "Its lifetime, at most 366d.")
+        @Option(help: "Its lifetime, at most 366d, or the time at which it expires.")
         var expires = "90d"
 
         @OptionGroup var configuration: ConfigurationOption
 
         func run() async throws {
-            guard let lifetime = Milliseconds(text: self.expires) else {
-                throw ValidationError("--expires needs a duration, such as 12h or 90d")
+            let end = WrittenTime(self.expires).map { $0.hasTimeOfDay ? $0.span.lowerBound : $0.span.upperBound }
+            let left = end.map { Instant(milliseconds: $0).elapsed(since: SystemWallClock().now) }
+            guard let lifetime = Milliseconds(text: self.expires) ?? left, left != Milliseconds.zero else {
+                throw ValidationError("--expires needs a duration such as 90d, or a future date such as 2027-03-31")
             }
             try await self.configuration.printCredential(
                 .createToken(person: self.person, label: self.label, lifetime: lifetime)

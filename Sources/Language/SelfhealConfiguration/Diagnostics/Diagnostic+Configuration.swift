@@ -382,7 +382,8 @@ extension Diagnostic {
             545,
             "'\(text)' is not a valid time",
             at: span,
-            help: "write the local time in 'timezone' (default UTC), such as 2026-11-22 03:30"
+            help:
+                "write the local time in 'timezone' (default UTC), such as 2026-11-22 03:30, or 2026-11-22T03:30+01:00"
         )
     }
 

@@ -67,7 +67,7 @@ extension KeyTable {
         "maintenance_window",
         [
             Key("from", .text, "The local time at which the window begins, such as 2026-11-22 01:00."),
-            Key("to", .text, "The local time at which the window ends."),
+            Key("to", .text, "The local time at which the window ends. A date includes its day."),
             Key("cron", .text, "The start of a recurring window: minute, hour, day of the month, month and weekday."),
             Key("lasts", .duration(atLeast: .minutes(1)), "The length of a recurring window, at most 7d."),
             Key("timezone", .text, default: "UTC", "The time zone, such as Europe/Berlin."),

@@ -68,14 +68,20 @@ extension ConfigurationReader {
     }
 
     private func once(_ from: Spanned<String>, _ to: Spanned<String>) -> MaintenanceWindow.Times? {
-        let times = [from, to].map { text in
-            let time = ClockTime(text.value)
+        let times = [(from, false), (to, true)].map { text, isEnd -> ClockTime? in
+            let time = ClockTime(text.value, isEnd: isEnd)
             if time == nil {
                 self.sink.report(.badClockTime(text.value, at: text.span))
             }
             return time
         }
         guard let begin = times[0], let end = times[1] else {
+            return nil
+        }
+        guard (begin.offset == nil) == (end.offset == nil) else {
+            self.sink.report(
+                .badWindow("only one of 'from' and 'to' has a UTC offset; give it to both or neither", at: to.span)
+            )
             return nil
         }
         guard begin < end else {

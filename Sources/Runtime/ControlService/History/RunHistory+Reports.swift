@@ -64,11 +64,8 @@ extension RunHistory {
     }
 
     func report(onPeriodOf text: String, isJSON: Bool) async throws -> Document {
-        guard let length = Milliseconds(text: text), length > .zero else {
-            throw ControlFailure(.invalid, "'since' must be a duration above zero, such as 30d or 12h")
-        }
         let now = SystemWallClock().now
-        let since = Instant(milliseconds: max(0, now.milliseconds - length.count))
+        let since = try RunQuery.start(since: text, at: now)
         var query = RunQuery()
         query.since = CalendarText.utc(since)
         let matches = try await self.search(query, limit: JournalLimits.runsPerListing)
