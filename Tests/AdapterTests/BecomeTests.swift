@@ -41,6 +41,9 @@ struct BecomeTests {
             hostKeys: [try self.host.text("host.pub")],
             identityFile: self.host.file("user")
         )
+        if FileManager.default.fileExists(atPath: self.host.file("password")) {
+            node.ssh?.sudoPassword = .file(self.host.file("password"))
+        }
         return Inventory(clusterName: "lab", clusterID: "", nodes: [node], services: [])
     }
 
@@ -107,6 +110,50 @@ struct BecomeTests {
             #expect(reason.contains("allow it in sudoers"))
         }
         #expect(!FileManager.default.fileExists(atPath: touched))
+    }
+
+    private func refusal(becoming user: String?, _ repeating: RepeatPolicy) async throws -> String {
+        let setting = Action.Setting(become: user.map { Become(user: $0) })
+        let ending = try await self.run(self.act("true", setting, repeating: repeating)).ending
+        guard case .notSent(let reason) = ending else {
+            return "it was sent"
+        }
+        return reason
+    }
+
+    @Test func `sudo gets its password only if it asks, and a wrong one only once`() async throws {
+        let password = "it's a $ecret \\ pass!"
+        try self.host.requirePassword(password)
+        try (password + "\n").write(toFile: self.host.file("password"), atomically: true, encoding: .utf8)
+        for user in [self.host.forbidden, self.host.service] {
+            for repeating in [RepeatPolicy.guarded, .never] {
+                let input = Action.Variable(name: "stdin", value: "input")
+                let setting = Action.Setting(become: Become(user: user), input: input)
+                let report = try await self.run(self.act("id -un; cat", setting, repeating: repeating))
+                #expect(report.standardOutput == "\(user)\ninput" && report.standardError == "", "\(report)")
+            }
+        }
+        try "wrong-one\n".write(toFile: self.host.file("password"), atomically: true, encoding: .utf8)
+        for repeating in [RepeatPolicy.guarded, .never] {
+            let reason = try await self.refusal(becoming: self.host.forbidden, repeating)
+            #expect(reason.contains("correct 'become.password'") && !reason.contains("wrong-one"), "\(reason)")
+        }
+        let log = try self.host.text("sudo.log")
+        #expect(log.ranges(of: "incorrect password").count == 1 && log.contains(" 1 incorrect password"), "\(log)")
+        #expect(!log.contains("ecret") && !log.contains("wrong-one"))
+    }
+
+    @Test func `a login that the host refuses is quoted, and not blamed on sudo`() async throws {
+        try self.host.changeLogin("-s", "/usr/sbin/nologin")
+        for repeating in [RepeatPolicy.guarded, .never] {
+            let reason = try await self.refusal(becoming: self.host.service, repeating)
+            #expect(reason.contains("not available") && !reason.contains("sudo "), "\(reason)")
+        }
+        try self.host.expirePassword()
+        for user in [nil, self.host.service] {
+            let reason = try await self.refusal(becoming: user, .guarded)
+            #expect(reason.contains("password has expired") && reason.contains("renew"), "\(reason)")
+        }
     }
 
     @Test func `a stop ends all of the command's processes under sudo, and is confirmed`() async throws {

@@ -111,11 +111,12 @@ import Testing
         #expect(host.findings.first?.detail.contains("This account is not available") == true, "\(host)")
     }
 
-    @Test func `a non-POSIX login shell fails the shell check`() async throws {
-        let server = try TestServer(options: [#"ForceCommand SHELL=/usr/bin/fish sh -c "$SSH_ORIGINAL_COMMAND""#])
+    @Test(arguments: ["fish", "tcsh"])
+    func `a login shell that is not POSIX passes the shell check`(shell: String) async throws {
+        let command = #"ForceCommand SHELL=/usr/bin/\#(shell) \#(shell) -c "$SSH_ORIGINAL_COMMAND""#
+        let server = try TestServer(options: [command])
         let host = try await self.visit(try self.node(server))
-        #expect(self.stop(host) == .shell)
-        #expect(host.findings.first?.detail.contains("/usr/bin/fish") == true, "\(host)")
+        #expect(self.stop(host) == nil, "\(host)")
     }
 
     @Test func `login output is not parsed as a response`() async throws {

@@ -71,6 +71,28 @@ final class SudoHost: @unchecked Sendable {
         try? FileManager.default.removeItem(at: self.directory)
     }
 
+    /// Gives the login user a password and tcsh, and lets it become ``forbidden`` with that password.
+    func requirePassword(_ password: String) throws {
+        try "\(self.login):\(password)\n".write(toFile: self.file("account"), atomically: true, encoding: .utf8)
+        try Self.run(["/bin/sh", "-c", "/usr/sbin/chpasswd <\(self.file("account"))"])
+        try self.changeLogin("-s", "/usr/bin/tcsh")
+        let rules = [
+            "Defaults:\(self.login) timestamp_timeout=0, logfile=\(self.file("sudo.log")), loglinelen=0",
+            "\(self.login) ALL=(\(self.service)) NOPASSWD: ALL", "\(self.login) ALL=(\(self.forbidden)) ALL\n",
+        ]
+        try rules.joined(separator: "\n").write(toFile: self.ruleFile, atomically: true, encoding: .utf8)
+        chmod(self.ruleFile, 0o440)
+    }
+
+    func changeLogin(_ options: String...) throws {
+        try Self.run(["/usr/sbin/usermod"] + options + [self.login])
+    }
+
+    /// Makes the login user's password expire.
+    func expirePassword() throws {
+        try Self.run(["/usr/bin/chage", "-d", "0", self.login])
+    }
+
     private var ruleFile: String { "/etc/sudoers.d/\(self.login)" }
 
     func file(_ name: String) -> String { self.directory.appending(path: name).path }

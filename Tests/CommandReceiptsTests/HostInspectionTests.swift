@@ -38,8 +38,8 @@ import Testing
     }
 
     @Test func `the inspection reports the same refusal as a command`() throws {
-        let portrait = try self.portrait("\(Self.nonce) hello 1", "\(Self.nonce) answer refused shell /usr/bin/fish")
-        #expect(portrait?.refusal == .unsupportedShell("/usr/bin/fish"))
+        let portrait = try self.portrait("\(Self.nonce) hello 1", "\(Self.nonce) answer refused host no setsid")
+        #expect(portrait?.refusal == .unsupportedHost("no setsid"))
     }
 
     @Test func `output without the greeting gives no report`() throws {

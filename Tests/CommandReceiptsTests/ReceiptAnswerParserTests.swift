@@ -67,8 +67,8 @@ import Testing
 
     @Test func `a shell that exits cleanly without the greeting is unsupported`() {
         let report = self.parse(Array("This account is not available.\n".utf8), exitStatus: 1)
-        #expect(report.answer == .refused(.unsupportedShell("This account is not available.")))
-        #expect(self.parse([], exitStatus: 127).answer == .refused(.unsupportedShell("no output, exit status 127")))
+        #expect(report.answer == .refused(.loginFailed("This account is not available.")))
+        #expect(self.parse([], exitStatus: 127).answer == .refused(.loginFailed("")))
     }
 
     @Test func `a command cannot forge an answer without the nonce`() {
@@ -89,7 +89,6 @@ import Testing
         ("answer refused budget", .refused(.budgetSpent)),
         ("answer refused sealed asked", .refused(.sealed(because: "asked"))),
         ("answer refused store missing", .refused(.anotherStore(found: nil))),
-        ("answer refused shell /bin/fish", .refused(.unsupportedShell("/bin/fish"))),
         ("answer refused host no setsid here", .refused(.unsupportedHost("no setsid here"))),
         ("answer refused unwritable mkdir: a b", .refused(.storeUnwritable("mkdir: a b"))),
         ("answer refused directory gone", .refused(.noWorkingDirectory("gone"))),

@@ -206,41 +206,28 @@ import Testing
         #expect(Set(reports.map { $0.store?.incarnation }).count == 1)
     }
 
-    @Test(arguments: ["/usr/bin/fish", "/usr/bin/tcsh"])
-    func `a non-POSIX login shell is refused by name`(login: String) throws {
-        let host = try TargetHost()
-        let wrapper = try host.wrapper()
-        let report = try host.send(wrapper.open(), wrapper, login: login)
-        #expect(report.answer == .refused(.unsupportedShell(login)))
-        #expect(!FileManager.default.fileExists(atPath: host.directory))
-    }
-
     @Test(
-        arguments: ["/bin/zsh", "/bin/mksh", "/bin/bash"].filter { FileManager.default.isExecutableFile(atPath: $0) }
+        arguments: ["/bin/zsh", "/bin/mksh", "/bin/bash", "/usr/bin/fish", "/usr/bin/tcsh"].filter {
+            FileManager.default.isExecutableFile(atPath: $0)
+        }
     )
-    func `other POSIX login shells work`(login: String) throws {
+    func `any login shell runs a command unchanged`(login: String) throws {
         let host = try TargetHost()
-        let wrapper = try host.wrapper()
-        #expect(try host.send(wrapper.open(), wrapper, login: login).answer == .opened)
+        let wrapper = try host.opened()
+        let command = try host.command("run.step", ["printf", "%s", "it's $HOME !! \\\\ `id`\n*"])
+        let report = try host.send(wrapper.start(command), wrapper, login: login)
+        #expect(String(decoding: report.standardOutput.head, as: UTF8.self) == "it's $HOME !! \\\\ `id`\n*")
     }
 
     @Test func `an account that may not log in is refused with its message`() throws {
         let host = try TargetHost()
         let wrapper = try host.wrapper()
         let report = try host.send(wrapper.open(), wrapper, login: "/usr/sbin/nologin")
-        guard case .refused(.unsupportedShell(let said)) = report.answer else {
+        guard case .refused(.loginFailed(let said)) = report.answer else {
             Issue.record("not refused: \(report.answer)")
             return
         }
         #expect(said.contains("not available"))
-    }
-
-    @Test func `local commands work with any login shell`() throws {
-        let host = try TargetHost()
-        let store = try ReceiptStore(directory: host.file("own store"), access: .direct)
-        let wrapper = try host.wrapper(store: store)
-        #expect(try host.send(wrapper.open(), wrapper, environment: ["SHELL": "/usr/bin/fish"]).answer == .opened)
-        #expect(FileManager.default.fileExists(atPath: host.file("own store/.incarnation")))
     }
 
     @Test func `become applies to everything, including receipts`() throws {

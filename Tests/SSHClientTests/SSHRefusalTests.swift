@@ -40,6 +40,16 @@ import Testing
         #expect(self.client.counters.commandsSent == 0)
     }
 
+    @Test func `a refused login quotes the host's banner without control characters`() async throws {
+        let banner = FileManager.default.temporaryDirectory.appending(path: "banner-\(UUID().uuidString)")
+        try "Closed for\n\u{1B}[2Jmaintenance\n".write(to: banner, atomically: true, encoding: .utf8)
+        defer { try? FileManager.default.removeItem(at: banner) }
+        let server = try TestServer(options: ["Banner \(banner.path)"])
+        try server.makeKey("other", type: "ed25519")
+        let error = try await self.refusal(by: try server.host(key: "other"))
+        #expect(error.message.contains("the host said: 'Closed for \u{FFFD}[2Jmaintenance'"), "\(error)")
+    }
+
     @Test func `a host key of a type that is not pinned is refused`() async throws {
         let server = try TestServer(keyTypes: ["ed25519"])
         try server.makeKey("other", type: "ecdsa")

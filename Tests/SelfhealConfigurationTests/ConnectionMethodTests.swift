@@ -79,6 +79,24 @@ import Testing
         #expect(file.configuration?.inventory["a"]?.ssh?.passphrase == .file("/etc/selfheal/secret"))
     }
 
+    @Test func `a sudo password is a reference, and is inherited apart from the user`() throws {
+        let nodes = [
+            Self.node("a"), Self.node("b", "become: kafka"), Self.node("c", "become: { password: '${file:own}' }"),
+        ]
+        let loaded = Self.loaded(
+            nodes.joined(separator: ", "),
+            ssh: "become: { user: root, password: '${SUDO}' }",
+            environment: ["SUDO": "hunter2"]
+        )
+        #expect(loaded.diagnostics == [])
+        let logins = try #require(loaded.configuration).inventory.nodes.compactMap(\.ssh)
+        #expect(logins.map(\.become?.user) == ["root", "kafka", "root"])
+        #expect(logins.map(\.sudoPassword) == [.variable("SUDO"), .variable("SUDO"), .file("/etc/selfheal/own")])
+        #expect(!String(reflecting: loaded.configuration).contains("hunter2"))
+        let literal = Self.loaded(Self.node("a"), ssh: "become: { password: hunter2 }").diagnostics
+        #expect(literal.map(\.message) == ["a sudo password must not be written in the configuration"])
+    }
+
     @Test func `an agent's key is named`() {
         let loaded = Self.loaded(Self.node("a", "agent: /run/agent, public_key: '\(hostKey)'"))
         #expect(loaded.diagnostics == [])

@@ -76,6 +76,7 @@ package final class SSHClient: Sendable {
     ///   - command: The text for the login shell. Build it with `ShellWords`.
     ///   - host: The host to run it on.
     ///   - standardInput: The command's input, followed by end of file.
+    ///   - passwordPrompt: A password that the command may ask for first.
     ///   - timeout: The total time limit, including queueing and connecting. A command that was sent and then times out
     ///     keeps running, because closing its channel does not end it.
     ///   - outputLimit: The number of bytes to keep of each stream. The rest is read and dropped.
@@ -90,6 +91,7 @@ package final class SSHClient: Sendable {
         _ command: String,
         on host: SSHHost,
         standardInput: [UInt8] = [],
+        passwordPrompt: SSHPasswordPrompt? = nil,
         timeout: Duration,
         outputLimit: Int = 1 << 20,
         streamsAllOutput: Bool = false,
@@ -100,6 +102,7 @@ package final class SSHClient: Sendable {
             Array(command.utf8),
             on: host,
             standardInput: standardInput,
+            passwordPrompt: passwordPrompt,
             timeout: timeout,
             outputLimit: outputLimit,
             streamsAllOutput: streamsAllOutput,
@@ -108,12 +111,12 @@ package final class SSHClient: Sendable {
         )
     }
 
-    /// Like ``run(_:on:standardInput:timeout:outputLimit:streamsAllOutput:onOutput:objection:)-(String,_,_,_,_,_,_,_)``, for a command that is
-    /// not text.
+    /// Runs a command that is not text.
     package func run(
         _ command: [UInt8],
         on host: SSHHost,
         standardInput: [UInt8] = [],
+        passwordPrompt: SSHPasswordPrompt? = nil,
         timeout: Duration,
         outputLimit: Int = 1 << 20,
         streamsAllOutput: Bool = false,
@@ -131,6 +134,7 @@ package final class SSHClient: Sendable {
                     host: host,
                     text: command,
                     standardInput: standardInput,
+                    passwordPrompt: passwordPrompt,
                     submittedAt: now,
                     deadline: now + timeout,
                     outputLimit: max(outputLimit, 0),

@@ -17,6 +17,8 @@ package struct SSHCommandResult: Hashable, Sendable {
     package var outputTruncated: Bool
     /// The total time, including queueing and connecting.
     package var duration: Duration
+    /// Whether the command prompted again after the password of its ``SSHPasswordPrompt``.
+    package var wasPasswordRefused = false
 
     package var succeeded: Bool { self.exitStatus == 0 }
 

@@ -66,7 +66,6 @@ struct AnswerLine {
         case "budget": return .refused(.budgetSpent)
         case "sealed": return .refused(.sealed(because: self.text(from: 3)))
         case "store": return .refused(.anotherStore(found: self.incarnation))
-        case "shell": return .refused(.unsupportedShell(self.text(from: 3)))
         case "host": return .refused(.unsupportedHost(self.text(from: 3)))
         case "unwritable": return .refused(.storeUnwritable(self.text(from: 3)))
         case "directory": return .refused(.noWorkingDirectory(self.text(from: 3)))

@@ -21,7 +21,6 @@ package struct HostInspection: Hashable, Sendable {
         var program = ShellProgram()
         program.set("h_nonce", self.nonce)
         program.set("h_folder", self.store.directory)
-        program.set("h_login", self.store.access == .loginShell ? "1" : "")
         program.append(.framing)
         program.append(.processes)
         program.append(.host)

@@ -65,7 +65,8 @@ package enum ReceiptRefusal: Hashable, Sendable {
     ///
     /// `found` is `nil` if there is no store.
     case anotherStore(found: StoreIncarnation?)
-    case unsupportedShell(String)
+    /// The login ended without running the program. The text has what it printed.
+    case loginFailed(String)
     case unsupportedHost(String)
     case storeUnwritable(String)
     case noWorkingDirectory(String)
@@ -105,8 +106,7 @@ extension ReceiptRefusal: CustomStringConvertible {
         case .sealed(let reason): "the command was withdrawn before it started (\(reason))"
         case .anotherStore(.some): "the host's receipts were deleted and recreated"
         case .anotherStore(nil): "the host's receipts are gone"
-        case .unsupportedShell(let shell):
-            "the login shell '\(shell)' is not a POSIX shell; give the account sh, dash, bash or busybox"
+        case .loginFailed(let text): text
         case .unsupportedHost(let text): "the host cannot store receipts: \(text)"
         case .storeUnwritable(let text): "the receipt could not be written, so nothing was started: \(text)"
         case .noWorkingDirectory(let text): "the working directory cannot be entered: \(text)"

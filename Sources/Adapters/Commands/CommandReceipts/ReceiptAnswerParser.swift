@@ -22,7 +22,7 @@ package struct ReceiptAnswerParser: Sendable {
         case gap(Stream)
     }
 
-    /// The maximum line length after a marker, with ample room for a login shell's path or a system error message.
+    /// The maximum line length after a marker, with ample room for a path or a system error message.
     private static let maxLineLength = 8_192
     private static let loginOutputLimit = 1_024
 
@@ -108,12 +108,10 @@ package struct ReceiptAnswerParser: Sendable {
         self.keepChatter(self.pending[...])
         self.pending = []
         let text = String(decoding: self.loginOutput, as: UTF8.self).trimmingBlanks()
-        guard let exitStatus else {
+        guard exitStatus != nil else {
             return .doubt(.unreadable("the connection closed before the host responded"))
         }
-        return .refused(
-            .unsupportedShell(text.isEmpty ? "no output, exit status \(exitStatus)" : text)
-        )
+        return .refused(.loginFailed(text))
     }
 
     private func findMark(from start: Int) -> Int? {

@@ -3,14 +3,6 @@
 
 /// The location of the receipts on a host, and the way to reach its shell.
 package struct ReceiptStore: Hashable, Sendable {
-    /// The shell that interprets our command line.
-    package enum Access: Hashable, Sendable {
-        /// The user's login shell, as over SSH. One that is not a POSIX shell is refused.
-        case loginShell
-        /// No login shell: `/bin/sh -c` runs the line, and `SHELL` is irrelevant.
-        case direct
-    }
-
     package static let defaultDirectory = ".selfheal/effects"
 
     /// An absolute path, or a path relative to the home directory of the user who owns the receipts.
@@ -18,7 +10,6 @@ package struct ReceiptStore: Hashable, Sendable {
     /// Terms are kept here, so engines with independent terms must not share a directory. It must be on a local disk: a
     /// shared mount answers *in doubt* on every host except the one that wrote the receipt.
     package let directory: String
-    package let access: Access
     /// The words before `sh`, such as `sudo -n -H -u kafka --`.
     ///
     /// They apply to everything, including receipts and killing, so the same user runs and stops a command.
@@ -26,7 +17,6 @@ package struct ReceiptStore: Hashable, Sendable {
 
     package init(
         directory: String = Self.defaultDirectory,
-        access: Access = .loginShell,
         become: [String] = []
     ) throws(ReceiptError) {
         let parts = directory.split(separator: "/", omittingEmptySubsequences: true)
@@ -44,7 +34,6 @@ package struct ReceiptStore: Hashable, Sendable {
             throw ReceiptError(code: .containsNUL, message: "the receipt directory or its 'become' contains a NUL byte")
         }
         self.directory = directory
-        self.access = access
         self.become = become
     }
 }

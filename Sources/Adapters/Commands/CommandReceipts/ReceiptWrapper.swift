@@ -212,7 +212,6 @@ package struct ReceiptWrapper: Hashable, Sendable {
         var program = ShellProgram()
         program.set("h_nonce", self.nonce)
         program.set("h_folder", self.store.directory)
-        program.set("h_login", self.store.access == .loginShell ? "1" : "")
         program.set("h_create", "")
         program.set("h_lack", lack)
         program.set("h_term", self.term)

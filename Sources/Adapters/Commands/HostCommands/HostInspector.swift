@@ -119,12 +119,11 @@ package struct HostInspector: Sendable {
         reached.connectTimeout = min(Self.connecting, time.duration)
         let before = self.clock.now
         do throws(SSHError) {
-            let result = try await self.client.run(
-                question.script.commandLine,
-                on: reached,
-                standardInput: question.script.standardInput,
+            let transport = SSHTransport(client: self.client, host: reached, sudoPassword: node.sudoPassword)
+            let result = try await transport.result(
+                of: question.script,
                 timeout: time.duration,
-                outputLimit: Self.outputLimit
+                keeping: Self.outputLimit
             )
             return self.read(result, question, before, at: place, as: node.ssh?.become?.user)
         } catch {
@@ -175,7 +174,7 @@ package struct HostInspector: Sendable {
 extension ReceiptRefusal {
     fileprivate var check: HostCheck {
         switch self {
-        case .unsupportedShell: .shell
+        case .loginFailed: .shell
         case .unsupportedHost: .needs
         case .olderTerm, .budgetSpent, .sealed, .anotherStore, .storeUnwritable, .noWorkingDirectory, .notLaunched:
             .receipts

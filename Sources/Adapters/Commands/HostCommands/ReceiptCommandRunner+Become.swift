@@ -22,25 +22,8 @@ extension ReceiptCommandRunner {
         let become = node.ssh?.become
         return try ReceiptStore(
             directory: (become?.receipts ?? ReceiptStore.defaultDirectory) + (family.map { "/\($0)" } ?? ""),
-            // The target user may have no login shell. The login user's shell reads the command line.
-            access: become == nil ? .loginShell : .direct,
-            become: become?.words ?? []
+            become: become.map { Sudo.words(for: $0, withPassword: node.sudoPassword != nil) } ?? []
         )
-    }
-
-    /// Returns the reason that switching users failed.
-    ///
-    /// The program sends a greeting before anything else, and none arrived.
-    static func refusalToBecome(
-        _ report: ReceiptReport,
-        _ status: Int32?,
-        _ errors: [UInt8],
-        at place: Place
-    ) -> String? {
-        guard let status, case .refused(.unsupportedShell) = report.answer else {
-            return nil
-        }
-        return LoginFailure(status: status, output: [], errors: errors).refusalToBecome(at: place)
     }
 
     static func parts(of act: Action) -> (words: [ShellWord], environment: [ReceiptCommand.Variable]) {

@@ -56,7 +56,7 @@ extension ReceiptCommandRunner.Place {
         _ supervisor: LocalSupervisor
     ) throws(ReceiptCommandRunner.PlaceError) {
         do throws(ReceiptError) {
-            let store = try ReceiptStore(directory: directory, access: .direct)
+            let store = try ReceiptStore(directory: directory)
             self.init(
                 name: Self.thisMachine,
                 transport: LocalTransport(environment: supervisor.environment),
@@ -85,7 +85,7 @@ extension ReceiptCommandRunner.Place {
         do throws(ReceiptError) {
             self.init(
                 name: ReceiptCommandRunner.placeName(of: node),
-                transport: SSHTransport(client: client, host: host),
+                transport: SSHTransport(client: client, host: host, sudoPassword: node.sudoPassword),
                 store: try ReceiptCommandRunner.store(of: node, family: family)
             )
         } catch {

@@ -434,8 +434,15 @@ package final class ReceiptCommandRunner: CommandRunner {
         switch result {
         case .notSent(let reason): return .notSent(reason)
         case .exited(let status, let errors):
-            let report = parser.finish(exitStatus: status)
-            return Self.refusalToBecome(report, status, errors, at: place).map { .notSent($0) } ?? .report(report)
+            var report = parser.finish(exitStatus: status)
+            if case .refused(.loginFailed(let output)) = report.answer {
+                let failure = LoginFailure(status: status, output: Array(output.utf8), errors: errors)
+                if let refusal = failure.refusalToBecome(at: place) {
+                    return .notSent(refusal)
+                }
+                report.answer = .refused(.loginFailed(failure.description))
+            }
+            return .report(report)
         // The shell is gone, and the command is not its child.
         case .ended: return .broken("the local shell was terminated")
         case .broken(let reason):

@@ -123,7 +123,7 @@ extension ReceiptCommandRunner {
             return
         }
         if !receipts.store.isOurs || receipts.store.incarnation == nil,
-            let store = try? ReceiptStore(directory: directory, access: .direct),
+            let store = try? ReceiptStore(directory: directory),
             let wrapper = try? ReceiptWrapper(
                 store: store,
                 term: term.number,

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandReceipts
+import RunPlan
 import RunVocabulary
 import SSHClient
 
@@ -51,10 +52,11 @@ enum ShellResult: Hashable, Sendable {
 struct SSHTransport: ShellTransport {
     let client: SSHClient
     let host: SSHHost
+    let sudoPassword: SecretSource?
     var objection: (@Sendable () -> String?)?
 
     func checking(_ objection: @escaping @Sendable () -> String?) -> Self {
-        Self(client: self.client, host: self.host, objection: objection)
+        Self(client: self.client, host: self.host, sudoPassword: self.sudoPassword, objection: objection)
     }
 
     var killsOnTimeout: Bool { false }
@@ -89,20 +91,37 @@ struct SSHTransport: ShellTransport {
         onOutput: @escaping @Sendable (SSHOutputChunk) -> Void
     ) async -> ShellResult {
         do throws(SSHError) {
-            let result = try await self.client.run(
+            let result = try await self.result(of: script, timeout: timeout, keeping: limit, onOutput: onOutput)
+            return .exited(status: result.exitStatus, standardError: result.standardError)
+        } catch {
+            return error.commandMayHaveStarted ? .broken(reason: error.message) : .notSent(reason: error.message)
+        }
+    }
+
+    /// Runs the program, and answers sudo's prompt if there is a password.
+    func result(
+        of script: RemoteScript,
+        timeout: Duration,
+        keeping limit: Int?,
+        onOutput: (@Sendable (SSHOutputChunk) -> Void)? = nil
+    ) async throws(SSHError) -> SSHCommandResult {
+        func execute(_ prompt: SSHPasswordPrompt?) async throws(SSHError) -> SSHCommandResult {
+            try await self.client.run(
                 script.commandLine,
                 on: self.host,
                 standardInput: script.standardInput,
+                passwordPrompt: prompt,
                 timeout: timeout,
                 outputLimit: limit ?? 0,
                 streamsAllOutput: limit == nil,
                 onOutput: onOutput,
                 objection: self.objection
             )
-            return .exited(status: result.exitStatus, standardError: result.standardError)
-        } catch {
-            return error.commandMayHaveStarted ? .broken(reason: error.message) : .notSent(reason: error.message)
         }
+        guard let source = self.sudoPassword else {
+            return try await execute(nil)
+        }
+        return try await Sudo.withPassword(from: source, on: self.host, run: execute)
     }
 
     /// Enough for the head and tail of both streams at their limit, plus the frames.

@@ -20,6 +20,7 @@ struct CommandRequest: Sendable {
     let host: SSHHost
     let text: [UInt8]
     let standardInput: [UInt8]
+    let passwordPrompt: SSHPasswordPrompt?
     let submittedAt: BootTime
     let deadline: BootTime
     /// The output limit for each stream.
@@ -57,12 +58,14 @@ final class Command: Sleeper {
     private(set) var standardError: [UInt8] = []
     private(set) var outputTruncated = false
     private var inputSent = 0
+    private var exchange: PasswordExchange?
     private var unshown: [SSHOutputChunk] = []
     private var outputDeadline: BootTime?
     private var hasNewOutput = false
 
     init(_ request: CommandRequest, id: DeadlineQueue.SleeperID, pool: HostPool, driver: Driver) {
         self.request = request
+        self.exchange = request.passwordPrompt.map { PasswordExchange($0) }
         self.id = id
         self.pool = pool
         self.driver = driver
@@ -79,6 +82,10 @@ final class Command: Sleeper {
             kept = unsafe self.keep(bytes, in: &self.standardOutput)
         case .standardError:
             kept = unsafe self.keep(bytes, in: &self.standardError)
+            if self.exchange?.isReady == false {
+                let copy = unsafe Array(bytes)
+                self.exchange?.receive(copy)
+            }
         }
         guard self.request.onOutput != nil, !kept.isEmpty else { return }
         if let last = self.unshown.indices.last, self.unshown[last].stream == stream {
@@ -112,6 +119,17 @@ final class Command: Sleeper {
 
     /// Sends input until the server's window is full or no input is left.
     func sendInput(over channel: Channel) {
+        if let exchange = self.exchange, !exchange.isReady {
+            let reply = exchange.unsentReply
+            if exchange.wasRefused {
+                channel.sendEnd()
+            } else if !reply.isEmpty {
+                // Writing may call `receive`, so it must end before the exchange is changed.
+                let count = channel.write(reply) ?? reply.count
+                self.exchange?.sent += count
+            }
+            return
+        }
         while self.hasInputLeft {
             let rest = self.request.standardInput[self.inputSent...].prefix(Self.inputPieceLimit)
             guard let count = channel.write(rest) else {
@@ -170,18 +188,16 @@ final class Command: Sleeper {
     }
 
     func succeed(with channel: Channel, outputIsComplete: Bool) {
-        self.finish(
-            with: .success(
-                SSHCommandResult(
-                    exitStatus: channel.signal == nil ? channel.exitStatus : nil,
-                    signal: channel.signal,
-                    standardOutput: self.standardOutput,
-                    standardError: self.standardError,
-                    outputTruncated: self.outputTruncated || !outputIsComplete,
-                    duration: BootTime.now() - self.request.submittedAt
-                )
-            )
+        var result = SSHCommandResult(
+            exitStatus: channel.signal == nil ? channel.exitStatus : nil,
+            signal: channel.signal,
+            standardOutput: self.standardOutput,
+            standardError: self.standardError,
+            outputTruncated: self.outputTruncated || !outputIsComplete,
+            duration: BootTime.now() - self.request.submittedAt
         )
+        result.wasPasswordRefused = self.exchange?.wasRefused ?? false
+        self.finish(with: .success(result))
     }
 
     func failByTime(in phase: SSHError.Phase) {

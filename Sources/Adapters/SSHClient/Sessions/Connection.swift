@@ -98,6 +98,19 @@ import RunVocabulary
         return text.isEmpty ? "no reason given" : SSHHost.printable(text, limit: 300)
     }
 
+    /// The end of the server's last banner, on one line; `nil` if it sent none.
+    ///
+    /// sshd sends the reasons of PAM as a banner, such as an expired account or `/etc/nologin`.
+    var banner: String? {
+        guard let pointer = unsafe ssh_get_issue_banner(self.session) else { return nil }
+        defer { unsafe ssh_string_free_char(pointer) }
+        let text = unsafe String(cString: pointer)
+        let line = text.suffix(Self.bannerLimit).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        return line.isEmpty ? nil : line.printable
+    }
+
+    private static let bannerLimit = 400
+
     /// Whether the last failure was a refusal by the server and not a connection error.
     var lastErrorIsRefusal: Bool {
         let code = unsafe ssh_get_error_code(UnsafeMutableRawPointer(self.session))

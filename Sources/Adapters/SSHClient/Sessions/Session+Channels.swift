@@ -148,6 +148,7 @@ extension Session {
 
     /// Handles the server's refusal to open a channel.
     private func refused(_ channel: Channel) {
+        let reason = self.connection?.lastError ?? "no reason given"
         self.discard(channel)
         self.driver.mailbox.count { $0.channelsRefused += 1 }
         guard let command = channel.command else { return }
@@ -161,8 +162,8 @@ extension Session {
             command.fail(
                 SSHError(
                     .channelRefused,
-                    "\(self.host.label) refused to open a channel for the command; check MaxSessions in its "
-                        + "sshd configuration"
+                    "\(self.host.label) refused to open a channel for the command (\(reason)); check MaxSessions in "
+                        + "its sshd configuration"
                 )
             )
             return

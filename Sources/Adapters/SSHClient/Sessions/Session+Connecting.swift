@@ -119,7 +119,11 @@ extension Session {
             return
         case .failed:
             let reason = connection.lastError
-            self.end(connection.isAlive ? self.notAuthenticated(reason) : self.handshakeFailed(reason))
+            let banner = connection.banner
+            self.end(
+                connection.isAlive
+                    ? self.notAuthenticated(reason, banner: banner) : self.closedAtLogin(reason, banner: banner)
+            )
         case .done:
             self.state = .open
             self.lastPacketAt = nil

@@ -57,8 +57,23 @@ extension Session {
         )
     }
 
-    func notAuthenticated(_ reason: String) -> Failure {
+    /// sshd disconnects if PAM refuses the account, after it has sent the reason as a banner.
+    func closedAtLogin(_ reason: String, banner: String?) -> Failure {
+        guard let banner else {
+            return self.handshakeFailed(reason)
+        }
         let host = self.pool.host
+        return Failure(
+            "\(host.label) closed the connection while user '\(host.user)' was logging in (\(reason)); "
+                + "the host said: '\(banner)'; check the account and the sshd log there",
+            .authenticationRefused,
+            isRetriable: true
+        )
+    }
+
+    func notAuthenticated(_ reason: String, banner: String?) -> Failure {
+        let host = self.pool.host
+        let said = banner.map { "; the host said: '\($0)'" } ?? ""
         let key =
             switch host.identity {
             case .keyFile(let path, _): "the key '\(path)'"
@@ -66,13 +81,13 @@ extension Session {
             }
         if let advice = self.prepared.certificateAdvice {
             return Failure(
-                "\(host.label) refused user '\(host.user)' with \(key) (\(reason)); \(advice)",
+                "\(host.label) refused user '\(host.user)' with \(key) (\(reason))\(said); \(advice)",
                 .authenticationRefused
             )
         }
         return Failure(
             """
-            \(host.label) refused user '\(host.user)' with \(key) (\(reason)); \
+            \(host.label) refused user '\(host.user)' with \(key) (\(reason))\(said); \
             check that the public key is in the user's authorized_keys there
             """,
             .authenticationRefused

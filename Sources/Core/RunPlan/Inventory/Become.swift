@@ -17,16 +17,6 @@ package struct Become: Hashable, Sendable, Codable {
         self.receipts = receipts
     }
 
-    /// The words before the shell that reads the program.
-    ///
-    /// `-n` fails at once instead of prompting for a password. `-H` selects the target user's home directory, which
-    /// holds the receipts.
-    package var words: [String] {
-        switch self.method {
-        case .sudo: ["sudo", "-n", "-H", "-u", self.user, "--"]
-        }
-    }
-
     private enum CodingKeys: String, CodingKey {
         case user = "user"
         case method = "method"

@@ -214,6 +214,8 @@ package struct SSHAccess: Hashable, Sendable, Codable {
     package var jumps: [JumpAccess]?
     /// The default user for commands and scripts, which a step can override.
     package var become: Become?
+    /// The password that sudo asks the login user for, whichever user a command becomes.
+    package var sudoPassword: SecretSource?
 
     package init(address: String, port: Int, user: String, hostKeys: [String], identityFile: String) {
         self.address = address
@@ -236,6 +238,7 @@ package struct SSHAccess: Hashable, Sendable, Codable {
         case requiresHostPrincipals = "requiresHostPrincipals"
         case jumps = "jumps"
         case become = "become"
+        case sudoPassword = "sudoPassword"
     }
 }
 

@@ -19,7 +19,7 @@ extension KeyTable {
             Key(
                 "become",
                 .become,
-                "The user that writes the file, through sudo without a password, or 'none' for the login user."
+                "The user that writes the file, through sudo, or 'none' for the login user."
             ),
             Key(
                 "batch",

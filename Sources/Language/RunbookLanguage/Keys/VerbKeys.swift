@@ -68,7 +68,7 @@ extension KeyTable {
             Key(
                 "become",
                 .become,
-                "The user that runs the command, through sudo without a password, or 'none' for the login user."
+                "The user that runs the command, through sudo, or 'none' for the login user."
             ),
             Key("directory", .text, "The working directory, as an absolute path. Defaults to the home directory."),
             Key("stdin", .text, "The standard input. Defaults to empty."),

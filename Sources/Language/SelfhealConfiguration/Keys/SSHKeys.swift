@@ -73,7 +73,12 @@ extension KeyTable {
     static let sshBecome = KeyTable(
         "ssh_become",
         [
-            Key("user", .account, required: true, "The user that runs commands."),
+            Key("user", .account, "The user that runs commands. It can be left out if 'password' is the only key."),
+            Key(
+                "password",
+                .string(matching: #"^\$\{.+\}$"#, label: "text"),
+                "The password that sudo asks for, also in steps. It must be ${NAME}, ${file:PATH} or ${vault:PATH#KEY}."
+            ),
             Key("method", .word(of: BecomeMethod.self), default: BecomeMethod.sudo, "The way to switch user."),
             Key("receipts", .text, "An absolute path for that user's receipts, in place of its home directory."),
         ]
@@ -84,7 +89,7 @@ extension Key {
     fileprivate static let become = Key(
         "become",
         .either(.account, .table(.sshBecome)),
-        "The user that runs commands, scripts and SSH probes, through sudo without a password."
+        "The user that runs commands, scripts and SSH probes, through sudo."
     )
 }
 

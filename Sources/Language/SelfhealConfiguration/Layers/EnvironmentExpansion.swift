@@ -68,7 +68,7 @@ struct EnvironmentExpansion {
     /// Passphrases stay references in every section.
     private static let keptReferences: [String: Set<String>] = [
         "kubernetes": ["token"], "kafka": ["password", "client_secret"], "endpoints": ["password", "token"],
-        "jmx": ["password"],
+        "jmx": ["password"], "become": ["password"],
     ]
 
     /// The secret arguments of each kind of probe, which monitors keep as references too.

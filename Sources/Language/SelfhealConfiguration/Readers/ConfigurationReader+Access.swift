@@ -17,8 +17,8 @@ struct DefaultAccess {
     var knownHosts: String?
     var requiresHostPrincipals = false
     var jump: [Spanned<String>]?
-    var become: Become?
-    var becomeByRole: [String: Become] = [:]
+    var become = BecomeSettings()
+    var becomeByRole: [String: BecomeSettings] = [:]
     /// The hosts that serve only as jump hosts.
     var jumpHosts: [JumpHost] = []
 }
@@ -85,8 +85,7 @@ extension ConfigurationReader {
         let knownHosts = self.knownHosts(&reader) ?? defaults.knownHosts
         let requiresPrincipals = reader.bool("require_host_principals")?.value ?? defaults.requiresHostPrincipals
         let jump = reader.texts("jump") ?? defaults.jump
-        let become =
-            self.become(&reader) ?? roles.lazy.compactMap { defaults.becomeByRole[$0] }.first ?? defaults.become
+        let becomes = [self.become(&reader)] + roles.compactMap { defaults.becomeByRole[$0] } + [defaults.become]
         let help = "or set it once for all nodes, in the top-level 'ssh:'"
         if user == nil {
             _ = reader.require("user", because: help)
@@ -116,7 +115,8 @@ extension ConfigurationReader {
         }
         access.knownHosts = knownHosts
         access.requiresHostPrincipals = requiresPrincipals ? true : nil
-        access.become = become
+        access.become = becomes.compactMap(\.user).first
+        access.sudoPassword = becomes.compactMap(\.password).first
         if let jump, jump.map(\.value) != ["none"] {
             self.wanted.jumps[name] = jump
         }

@@ -35,7 +35,7 @@ extension ConfigurationReader {
         }
         var own = defaults
         own.jump = nil
-        own.become = nil
+        own.become = BecomeSettings()
         own.becomeByRole = [:]
         return self.access(to: name.value, node, host: address, at: name.span, own).map { access in
             JumpHost(name: name, access: access)
@@ -149,29 +149,6 @@ extension ConfigurationReader {
             return nil
         }
         return .variable(name)
-    }
-
-    /// `become: kafka` or `become: { user: kafka, method: sudo, receipts: /var/lib/kafka/receipts }`.
-    func become(_ reader: inout MappingReader) -> Become? {
-        guard let node = reader.take("become") else {
-            return nil
-        }
-        guard node.mapping != nil else {
-            return reader.text(node, "become").flatMap { self.account($0) }.map { Become(user: $0.value) }
-        }
-        guard var inner = MappingReader(node, what: "'become'", keys: .sshBecome, sink: self.sink) else {
-            return nil
-        }
-        defer { inner.finish() }
-        let user = inner.requiredText("user", because: "add the user that runs commands, such as user: kafka").flatMap {
-            self.account($0)
-        }
-        let method: BecomeMethod = inner.word("method")?.value ?? inner.table.defaultValue(of: "method")
-        let receipts = inner.text("receipts")
-        if let receipts, !receipts.value.hasPrefix("/") {
-            self.sink.report(.relativeDirectory("receipts", receipts.value, at: receipts.span))
-        }
-        return user.map { Become(user: $0.value, method: method, receipts: receipts?.value) }
     }
 }
 

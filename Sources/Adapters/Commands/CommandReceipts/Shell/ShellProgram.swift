@@ -9,6 +9,8 @@
 /// The constant parts are built once, because a program has about 17 kB and a large fleet receives a thousand at once.
 struct ShellProgram {
     /// `$(…)` reads in blocks, whereas a shell reads its program from a pipe one byte at a time.
+    ///
+    /// The login shell sees only `exec` and single-quoted words, which csh and fish read as a POSIX shell does.
     private static let launcher = #"sh -c 'eval "$(cat)"' selfheal"#
     /// The initial capacity: the fixed part of a program, plus room for a typical command's words, variables and input.
     private static let usualSize = 24_576

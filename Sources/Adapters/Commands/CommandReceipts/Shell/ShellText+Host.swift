@@ -69,16 +69,10 @@ extension ShellText {
         """#
     )
 
-    /// Refuses hosts and login shells that cannot provide the guarantees.
+    /// Refuses hosts that cannot provide the guarantees.
     static let host = ShellText(
         #"""
         h_host() {
-            if [ "$h_login" ]; then
-                case ${SHELL##*/} in
-                '' | sh | ash | dash | bash | busybox | ksh* | mksh | lksh | oksh | loksh | pdksh | yash | zsh | posh) ;;
-                *) h_answer refused shell "$SHELL"; return 1 ;;
-                esac
-            fi
             read -r h_boot </proc/sys/kernel/random/boot_id && h_clock && h_stat self || {
                 h_answer refused host 'no /proc with boot_id, uptime and stat; receipts need Linux'
                 return 1
