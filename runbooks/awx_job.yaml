@@ -105,6 +105,7 @@ steps:
   - id: read_hosts
     title: Read the result of each host
     request: { url: "${{ settings.awx_api }}/jobs/${{ job }}/job_host_summaries/?page_size=50" }
+    max_output: 1MiB
     retry: { attempts: 3 }
     outputs: { count: { type: int } }
   - title: Did the job succeed on exactly these hosts?   # it is also successful if none of its plays matches a host

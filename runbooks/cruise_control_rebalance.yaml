@@ -60,6 +60,7 @@ steps:
   - id: propose
     title: Ask for a proposal
     request: { url: "${{ settings.cruise_control_api }}/proposals?json=true", expect_status: [200, 202] }
+    max_output: 16MiB                      # a proposal lists every broker and host, with about 1 KiB for each broker
   - id: await_proposal
     title: Wait for the proposal
     when: steps.propose.result.status == 202
@@ -67,6 +68,7 @@ steps:
       url: "${{ settings.cruise_control_api }}/proposals?json=true"
       headers: { User-Task-ID: "${{ steps.propose.result.headers['user-task-id'] }}" }
       expect_status: 200
+    max_output: 16MiB
     retry: { attempts: 30 }
   - id: may_i
     title: Rebalance the brokers?
