@@ -205,8 +205,9 @@ let package = Package(
         module(
             "Runtime/Backups",
             [
-                "CLinux", "CronCalendar", "Crypto", "CurlTransfer", "RunReports", "RunStorage", "RunVocabulary",
-                "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
+                "CLinux", "CronCalendar", "Crypto", "CurlTransfer", "RunPlan", "RunReports", "RunStorage",
+                "RunVocabulary", "SQLiteStorage", "SecretSources", "SelfhealConfiguration", "SelfhealEngine",
+                "SystemIO",
             ]
         ),
         module(
@@ -379,8 +380,8 @@ let package = Package(
             [
                 "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
                 "ControlService", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations",
-                "ExternalSources", "Failover", "HealerOperator", "HostCommands", "IncidentReports", "InventoryImport",
-                "KafkaSurvey", "KeyTables",
+                "ExternalSources", "Failover", "HTTPRequests", "HealerOperator", "HostCommands", "IncidentReports",
+                "InventoryImport", "KafkaSurvey", "KeyTables",
                 "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging",
                 "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes",
                 "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports",
@@ -571,7 +572,7 @@ let package = Package(
         tests(
             "StoreTests",
             [
-                "ControlAPI", "Leadership", "Outbox", "PostgresClient", "PostgresStorage", "RunStorage",
+                "ControlAPI", "Leadership", "Outbox", "PostgresClient", "PostgresStorage", "RunPlan", "RunStorage",
                 "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "TestSupport", "selfheal",
             ]
         ),

@@ -20,7 +20,7 @@ import Testing
     private static let classPath = ["zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"]
         .map { "/usr/share/java/\($0).jar" }.joined(separator: ":")
 
-    private static func inventory(_ port: UInt16, _ encryption: KafkaAccess.Encryption) -> Inventory {
+    private static func inventory(_ port: UInt16, _ encryption: TLSOptions) -> Inventory {
         var node = Node(name: "zk1", host: "127.0.0.1", roles: ["zookeeper"])
         node.ports = ["client": Int(port)]
         var inventory = Inventory(clusterName: "test", clusterID: "c1", nodes: [node], services: [])
@@ -54,8 +54,7 @@ import Testing
         let (prober, client) = (try SocketProber(), try SSHClient())
         let runner = LiveProbeRunner(prober: prober, client: client)
         let port = try TestServer.freePort()
-        func facts(_ encryption: KafkaAccess.Encryption, _ timeout: Milliseconds = .minutes(2)) async -> [String: Fact]
-        {
+        func facts(_ encryption: TLSOptions, _ timeout: Milliseconds = .minutes(2)) async -> [String: Fact] {
             let order = ProbeRequest(
                 question: .zookeeper([.srvr, .mntr, .clusterID]),
                 targets: ["zk1"],
@@ -65,7 +64,7 @@ import Testing
         }
         try await ProbeFixture.inDirectory { directory in
             let own = try MailSink.Certificate(in: directory)
-            let known = KafkaAccess.Encryption(authorities: own.certificate, certificate: own.certificate, key: own.key)
+            let known = TLSOptions(authorities: own.certificate, certificate: own.certificate, key: own.key)
             try await ProbeFixture.serving(port, "/usr/bin/java", try Self.prepare(port, own, in: directory)) {
                 try await waitUntil("ZooKeeper serves") { await facts(known, .seconds(5))["serving"] == .bool(true) }
                 let dial = ZooKeeperProbe.dial(with: known)
@@ -90,7 +89,7 @@ import Testing
                 )
                 #expect(finding?.grade == .fine, "\(String(describing: finding))")
 
-                let refused: [(KafkaAccess.Encryption, String)] = [
+                let refused: [(TLSOptions, String)] = [
                     (.init(certificate: own.certificate, key: own.key), "failed certificate verification"),
                     (.init(authorities: own.certificate), "certificate"),
                 ]

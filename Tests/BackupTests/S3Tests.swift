@@ -40,6 +40,7 @@ import Testing
 
         #expect(try server.put("backups/site/ab/selfheal-20200101T000000.000Z.backup"))
         let location = try BackupLocation("s3://backups/site/a", settings: BackupSettings(), environment: variables)
+        try await location.checkBucket(timeout: .seconds(120))
         #expect(
             try await location.prune(before: Instant(milliseconds: .max)).map { location.path(of: $0.name) } == [small]
         )

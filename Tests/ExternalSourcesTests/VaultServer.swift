@@ -52,7 +52,7 @@ final class VaultServer {
             headers: [HTTPHeader("X-Vault-Token", "root")],
             body: body?.bytes,
             timeout: .seconds(120),
-            trustedAuthorities: self.authorities
+            tls: TLSOptions(authorities: self.authorities)
         )
         let response = try await self.transfer.perform(request)
         guard response.status < 300 else {

@@ -45,7 +45,7 @@ import Testing
         ("HTTP/1.1\r\n\r\n", .notHTTP),
         ("HTTP/1.1 200 OK\r\nA: b\r\n", .headersUnfinished),
         ("HTTP/1.1 200 OK\r\nnonsense\r\n\r\n", .badHeader),
-        ("HTTP/1.1 200 OK\r\n" + String(repeating: "a: b\r\n", count: 300) + "\r\n", .tooManyHeaders),
+        ("HTTP/1.1 200 OK\r\nContent-Length: x\r\n\r\n", .badLength),
         ("HTTP/1.1 200 OK\r\na: " + String(repeating: "b", count: 70_000) + "\r\n\r\n", .tooManyHeaders),
         ("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nabc", .bodyCutShort),
         ("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nabc", .bodyCutShort),

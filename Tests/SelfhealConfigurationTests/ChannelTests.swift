@@ -28,7 +28,7 @@ import Testing
                 ChannelConfiguration.Webhook?.none
             }
         #expect(slack?.credentials?.user == "u" && slack?.headers.map(\.name) == ["X-Team"])
-        #expect(slack?.trustedAuthorities == "/etc/selfheal/ca.pem")
+        #expect(slack?.tls.authorities == "/etc/selfheal/ca.pem")
         #expect(slack?.proxy?.reveal() == "http://u:hunter2@p:3128")
     }
 

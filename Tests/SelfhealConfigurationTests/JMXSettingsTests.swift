@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunPlan
+import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
 import Testing

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CLibcurl
+import RunVocabulary
 
 /// Sends HTTP requests and mail through libcurl.
 ///
@@ -60,7 +61,32 @@ package final class CurlTransfer: Sendable {
     ///
     /// A request that is not safe to repeat always gets a new connection, because libcurl silently resends a request if
     /// a reused connection closes without a response.
+    ///
+    /// Without a server name, the certificate may be valid for the name in the `Host` header or for the URL's host.
     package func perform(_ request: HTTPRequest) async throws(TransferError) -> HTTPResponse {
+        guard let name = request.virtualHost else {
+            return try await self.performOnce(request)
+        }
+        let deadline = ContinuousClock.now + request.timeout
+        var named = request
+        named.tls.serverName = name
+        let first: TransferError
+        do throws(TransferError) {
+            return try await self.performOnce(named)
+        } catch {
+            guard error.code == .tlsFailed, !error.requestMayHaveArrived else { throw error }
+            first = error
+        }
+        var unnamed = request
+        unnamed.timeout = max(.milliseconds(1), deadline - .now)
+        do throws(TransferError) {
+            return try await self.performOnce(unnamed)
+        } catch {
+            throw error.code == .tlsFailed && !error.requestMayHaveArrived ? first : error
+        }
+    }
+
+    private func performOnce(_ request: HTTPRequest) async throws(TransferError) -> HTTPResponse {
         let target = try request.target()
         let transfer = Transfer(.request(request), to: target, timeout: request.timeout)
         let answer = try await self.finish(transfer)

@@ -85,9 +85,18 @@ extension EasyHandle {
 
     private func takeHeader(_ line: String) {
         // Keep only the headers of the last response. An interim 100 response may precede it.
-        if line.hasPrefix("HTTP/") { return self.received.headers.removeAll() }
-        guard let header = HTTPHeader(line: line) else { return }
-        self.received.headers.append(header)
+        if line.hasPrefix("HTTP/") {
+            (self.received.headers, self.received.hasWholeHead) = ([], false)
+        } else if self.received.hasWholeHead {
+            // The trailers of a chunked body are not headers.
+            return
+        } else if line.allSatisfy(\.isNewline) {
+            self.received.hasWholeHead = true
+        } else if line.first?.isWhitespace == true, let last = self.received.headers.indices.last {
+            self.received.headers[last].value += " " + line[...].trimmed
+        } else if let header = HTTPHeader(line: line) {
+            self.received.headers.append(header)
+        }
     }
 
     private func takeReply(_ line: String) {

@@ -6,7 +6,9 @@ import RunVocabulary
 
 extension EasyHandle {
     func prepare(_ request: HTTPRequest) {
-        self.set(CURLOPT_URL, request.url)
+        let route = request.namedRoute
+        self.set(CURLOPT_URL, route?.url ?? request.url)
+        if let route { self.set(CURLOPT_CONNECT_TO, [route.connectTo]) }
         self.set(CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
         self.set(CURLOPT_CONNECTTIMEOUT_MS, request.connectTimeout.wholeMilliseconds)
         self.set(CURLOPT_USERAGENT, "selfheal")
@@ -19,15 +21,10 @@ extension EasyHandle {
             self.set(CURLOPT_NOPROXY, "")
         }
         if let path = request.unixSocket { self.set(CURLOPT_UNIX_SOCKET_PATH, path) }
-        self.trust(request.trustedAuthorities)
-        if let identity = request.identity {
-            self.setPEM(identity.certificate, file: CURLOPT_SSLCERT, text: CURLOPT_SSLCERT_BLOB)
-            self.setPEM(identity.key, file: CURLOPT_SSLKEY, text: CURLOPT_SSLKEY_BLOB)
-        }
-        if let signer = request.s3Signer {
-            self.set(CURLOPT_AWS_SIGV4, "aws:amz:\(signer.region):s3")
-            self.set(CURLOPT_USERNAME, signer.accessKey.reveal())
-            self.set(CURLOPT_PASSWORD, signer.secretKey.reveal())
+        self.trust(request.tls.authorities)
+        if let certificate = request.tls.certificate {
+            self.setPEM(certificate, file: CURLOPT_SSLCERT, text: CURLOPT_SSLCERT_BLOB)
+            self.setPEM(request.tls.key ?? certificate, file: CURLOPT_SSLKEY, text: CURLOPT_SSLKEY_BLOB)
         }
         self.received.bodyLimit = request.responseLimit
         self.received.truncatesBody = request.truncatesResponse
@@ -87,6 +84,9 @@ extension HTTPRequest {
             )
         }
         guard Self.isToken(self.method) else { throw refuse("its method must contain only letters") }
+        guard self.tls.serverName.map(Self.isServerName) ?? true else {
+            throw refuse("its TLS server name must be a DNS name or an IPv4 address")
+        }
         guard self.headers.count <= Self.headerCountLimit else {
             throw refuse("\(self.headers.count) headers exceed \(Self.headerCountLimit)")
         }
@@ -108,9 +108,9 @@ extension HTTPRequest {
         var lines = self.headers.map { $0.value.isEmpty ? "\($0.name);" : "\($0.name): \($0.value)" }
         let names = Set(self.headers.map { $0.name.lowercased() })
         // Disable `Expect: 100-continue`, which can delay the body by a second.
-        // Some versions of libcurl would sign the suppressed header.
-        if !names.contains("expect"), self.s3Signer == nil { lines.append("Expect:") }
+        if !names.contains("expect") { lines.append("Expect:") }
         if !names.contains("content-type") { lines.append("Content-Type:") }
+        if !names.contains("host"), let route = self.namedRoute { lines.append("Host: \(route.authority)") }
         return lines
     }
 

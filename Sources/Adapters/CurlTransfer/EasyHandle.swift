@@ -30,6 +30,8 @@ internal import CLibcurl
     struct Reception {
         var headers: [HTTPHeader] = []
         var headerBytes = 0
+        /// Whether the empty line after the headers has arrived.
+        var hasWholeHead = false
         var body: [UInt8] = []
         var bodyLimit = 0
         /// Whether a body over the limit ends the transfer successfully, with its first bytes.
@@ -189,6 +191,13 @@ extension EasyHandle {
             case let status = self.number(CURLINFO_HTTP_CONNECTCODE), status >= 300
         {
             return .success(Answer(status: status))
+        }
+        var result = result
+        // libcurl accepts a response that ends in the middle of its headers.
+        if case .request(let request) = transfer.work, result == CURLE_OK, !request.isConnectOnly,
+            !self.received.hasWholeHead
+        {
+            result = CURLE_PARTIAL_FILE
         }
         let isTruncated = result == CURLE_WRITE_ERROR && self.received.truncatesBody && self.received.excess == nil
         if result == CURLE_OK || isTruncated { return .success(self.answer) }

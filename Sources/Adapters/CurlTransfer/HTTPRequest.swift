@@ -8,19 +8,6 @@ package import RunVocabulary
 /// Redirects are never followed, because a request that was approved for one destination must not reach another. Every
 /// status yields an ``HTTPResponse``. Only a request without a complete response throws.
 package struct HTTPRequest: Sendable {
-    /// The credentials with which libcurl signs a request to S3, using AWS Signature Version 4.
-    package struct S3Signer: Sendable {
-        let region: String
-        let accessKey: Secret<String>
-        let secretKey: Secret<String>
-
-        package init(region: String, accessKey: Secret<String>, secretKey: Secret<String>) {
-            self.region = region
-            self.accessKey = accessKey
-            self.secretKey = secretKey
-        }
-    }
-
     /// The default maximum size of a response body.
     package static let defaultResponseLimit = 1 << 20
 
@@ -45,12 +32,9 @@ package struct HTTPRequest: Sendable {
     package var unixSocket: String?
     /// Ends the transfer once the connection is open, without the request.
     var isConnectOnly = false
-    /// The certificate authorities to trust instead of the system's: a PEM file, or its text.
-    package var trustedAuthorities: String?
-    /// The client certificate to present: PEM files, or their texts.
-    package var identity: TLSConnection.Identity?
+    /// The TLS settings, in which a PEM text can take the place of a file.
+    package var tls: TLSOptions
     package var proxy: HTTPProxy
-    package var s3Signer: S3Signer?
 
     package init(
         method: String = "GET",
@@ -61,7 +45,7 @@ package struct HTTPRequest: Sendable {
         connectTimeout: Duration = .seconds(5),
         responseLimit: Int = Self.defaultResponseLimit,
         unixSocket: String? = nil,
-        trustedAuthorities: String? = nil,
+        tls: TLSOptions = TLSOptions(),
         proxy: HTTPProxy = .direct
     ) {
         self.method = method
@@ -72,7 +56,7 @@ package struct HTTPRequest: Sendable {
         self.connectTimeout = connectTimeout
         self.responseLimit = responseLimit
         self.unixSocket = unixSocket
-        self.trustedAuthorities = trustedAuthorities
+        self.tls = tls
         self.proxy = proxy
     }
 

@@ -74,6 +74,9 @@ extension TransferError {
         case CURLE_PEER_FAILED_VERIFICATION:
             code = .tlsFailed
             message = "\(place) failed certificate verification (\(words)); check its certificate and the trusted CAs"
+        case CURLE_SSL_CERTPROBLEM:
+            code = .tlsFailed
+            message = "the client certificate for \(origin) cannot be used (\(words)); check 'certificate' and 'key'"
         case CURLE_SSL_CONNECT_ERROR:
             // This includes a connection that is cut during the handshake, so a retry may succeed.
             (code, isRetriable) = (.tlsFailed, true)
@@ -104,6 +107,9 @@ extension TransferError {
             isRetriable: isRetriable,
             requestMayHaveArrived: failure.transfer.isSent
         )
+        self.isResponseBroken =
+            [CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE].contains(failure.result)
+            || failure.result == CURLE_RECV_ERROR && failure.text.contains("chunk")
     }
 
     /// Classifies a mail server's refusal.

@@ -47,6 +47,8 @@ package struct TransferError: Error, Hashable, Sendable, CustomStringConvertible
     ///
     /// If this is `false`, a retry cannot cause a duplicate.
     package var requestMayHaveArrived: Bool
+    /// Whether the server closed the connection in an orderly way, but its response was missing, short or garbled.
+    package var isResponseBroken = false
 
     package init(
         _ code: Code,

@@ -77,7 +77,7 @@ package final class CurlRequestRunner: RequestRunner {
         }
         let task = Task { [transfer = self.transfer, http] in
             do throws(TransferError) {
-                return Self.report(try await transfer.perform(http), keeping: act.outputLimit)
+                return Self.report(try await transfer.performWithLogin(http), keeping: act.outputLimit)
             } catch {
                 return Self.report(error, of: act, isRepeated: isRepeated)
             }

@@ -7,7 +7,7 @@ package import RunVocabulary
 package import SecretSources
 
 extension HTTPRequest {
-    /// Adds the credentials, headers, CA file and proxy of an endpoint; the request's own values win.
+    /// Adds the credentials, headers, TLS settings and proxy of an endpoint; the request's own headers win.
     ///
     /// - Returns: The secrets that the request now holds, for masking the reply.
     package mutating func apply(
@@ -44,7 +44,7 @@ extension HTTPRequest {
             headers.append(HTTPHeader("Authorization", basic.map { "Basic \($0)" } ?? "Bearer \(secret.reveal())"))
         }
         self.headers += headers.filter { !own.contains($0.name.lowercased()) }
-        self.trustedAuthorities = self.trustedAuthorities ?? endpoint.authorities
+        self.tls = endpoint.tls
         return used
     }
 }

@@ -12,7 +12,7 @@ import SystemIO
 struct Kubeconfig {
     private static let sizeLimit = 4 << 20
     /// The settings that would change whom Selfheal trusts or acts as, and so cannot be ignored.
-    private static let unsupported = ["insecure-skip-tls-verify", "tls-server-name", "auth-provider", "username", "as"]
+    private static let unsupported = ["insecure-skip-tls-verify", "auth-provider", "username", "as"]
 
     private let path: String
     private let root: YAMLNode
@@ -50,6 +50,7 @@ struct Kubeconfig {
             throw self.error("has no https:// 'server' for the context '\(name)'")
         }
         var login = KubernetesLogin(url: server)
+        login.serverName = cluster.text("tls-server-name")
         login.proxy = cluster.text("proxy-url")
         login.authorities = try self.pem("certificate-authority", in: cluster)
         if let certificate = try self.pem("client-certificate", in: user) {

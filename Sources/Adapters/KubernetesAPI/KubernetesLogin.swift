@@ -24,6 +24,7 @@ package struct KubernetesLogin: Sendable {
     var token: Secret<String>?
     var authorities: String?
     var identity: TLSConnection.Identity?
+    var serverName: String?
     var proxy: String?
     /// The configured secrets in the URL.
     private var secretsInURL: [Secret<String>] = []
@@ -39,7 +40,8 @@ package struct KubernetesLogin: Sendable {
             return
         }
         self.init(url: Self.serverOfThisPod(for: access) ?? access.url)
-        self.authorities = access.authorities
+        (self.authorities, self.serverName) = (access.authorities, access.tls.serverName)
+        self.identity = access.tls.certificate.map { .init(certificate: $0, key: access.tls.key ?? $0) }
         var used: [Secret<String>] = []
         do throws(ConfiguredSecrets.Missing) {
             self.url = try secrets.reveal(self.url, used: &used)
@@ -80,8 +82,12 @@ package struct KubernetesLogin: Sendable {
         var base = self.url[...]
         while base.hasSuffix("/") { base = base.dropLast() }
         request.url = "\(base)\(path)"
-        request.trustedAuthorities = self.authorities
-        request.identity = self.identity
+        request.tls = TLSOptions(
+            authorities: self.authorities,
+            certificate: self.identity?.certificate,
+            key: self.identity?.key,
+            serverName: self.serverName
+        )
         request.proxy = self.proxy.map { .url($0) } ?? .direct
         if let token = self.token {
             request.headers.append(HTTPHeader("Authorization", "Bearer \(token.reveal())"))

@@ -5,7 +5,7 @@ internal import CurlTransfer
 import RunPlan
 internal import RunVocabulary
 
-/// The receiver of an HTTP channel: its URL, authentication, CA and proxy.
+/// The receiver of an HTTP channel: its URL, authentication, TLS settings and proxy.
 struct HTTPEndpoint: Sendable {
     /// The content of a request.
     enum Payload {
@@ -146,7 +146,7 @@ struct HTTPEndpoint: Sendable {
             body: body,
             timeout: timeout,
             connectTimeout: timeout,
-            trustedAuthorities: self.configuration.trustedAuthorities,
+            tls: self.configuration.tls,
             proxy: self.configuration.proxy.map { $0.reveal().isEmpty ? .direct : .url($0.reveal()) } ?? .environment
         )
     }

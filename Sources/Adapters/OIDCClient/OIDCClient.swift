@@ -27,7 +27,7 @@ package struct OIDCRegistration: Hashable, Sendable {
     package var scopes: [String] = []
     /// The claim with the user's groups, or `nil` if they are not needed.
     package var groupsClaim: String?
-    package var authorities: String?
+    package var tls = TLSOptions()
 
     package init(issuer: String, clientID: String, redirectURL: String, algorithms: [String]) {
         self.issuer = issuer
@@ -245,7 +245,9 @@ package final class OIDCClient: Sendable {
         }
         var request = request
         request.headers.append(HTTPHeader("Accept", "application/json"))
-        request.trustedAuthorities = registration.authorities
+        request.tls = registration.tls
+        // A provider may serve its keys and tokens from other hosts, which have their own names.
+        if request.origin != HTTPRequest(url: registration.issuer).origin { request.tls.serverName = nil }
         // Only a loopback address can be unencrypted, and a proxy cannot reach that.
         request.proxy = request.url.hasPrefix("https:") ? .environment : .direct
         let response: HTTPResponse

@@ -78,9 +78,9 @@ package struct ClusterSurvey: Sendable {
     }
 
     /// The TLS settings for ZooKeeper, which are assumed to be those of the brokers.
-    package var zooKeeperEncryption: KafkaAccess.Encryption? {
+    package var zooKeeperEncryption: TLSOptions? {
         !self.isKRaft && self.settings?.zooKeeperUsesTLS == true
-            ? self.givenAccess.encryption ?? KafkaAccess.Encryption() : nil
+            ? self.givenAccess.encryption ?? TLSOptions() : nil
     }
 
     /// Whether a voter is a broker too, because a broker has its id.

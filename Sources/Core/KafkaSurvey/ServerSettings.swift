@@ -61,7 +61,7 @@ package struct ServerSettings: Hashable, Sendable {
         guard let name = self.controllerProtocol else {
             return access
         }
-        let encryption = name.hasSuffix("SSL") ? access.encryption ?? KafkaAccess.Encryption() : nil
+        let encryption = name.hasSuffix("SSL") ? access.encryption ?? TLSOptions() : nil
         let login = name.hasPrefix("SASL") ? access.login : nil
         var access = access
         if encryption != access.encryption || login != access.login {

@@ -123,7 +123,7 @@ package enum ChannelConfiguration: Hashable, Sendable {
         package var headers: [Header]
         /// Signs each message; see ``MessageSignature``.
         package var signingKey: Secret<String>?
-        package var trustedAuthorities: String?
+        package var tls: TLSOptions
         /// Sent as basic authentication.
         package var credentials: Credentials?
         /// The URL of the proxy, or an empty text for none; by default the environment decides.
@@ -133,7 +133,7 @@ package enum ChannelConfiguration: Hashable, Sendable {
             url: Secret<String>,
             headers: [Header] = [],
             signingKey: Secret<String>? = nil,
-            trustedAuthorities: String? = nil,
+            tls: TLSOptions = TLSOptions(),
             credentials: Credentials? = nil,
             proxy: Secret<String>? = nil
         ) {
@@ -142,7 +142,7 @@ package enum ChannelConfiguration: Hashable, Sendable {
             self.url = url
             self.headers = headers
             self.signingKey = signingKey
-            self.trustedAuthorities = trustedAuthorities
+            self.tls = tls
         }
     }
 }

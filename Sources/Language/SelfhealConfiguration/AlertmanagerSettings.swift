@@ -18,11 +18,13 @@ package struct AlertmanagerSettings: Sendable, Hashable {
     /// The label of an alert that identifies its node.
     package var label: String
     package var match: Match
+    package var tls = TLSOptions()
 }
 
 extension KeyTable {
     static let alertmanager = KeyTable(
         "alertmanager",
+        including: [.clientTLS],
         [
             Key("url", .text, required: true, "The URL of an Alertmanager. It may contain a user and a password."),
             Key("label", .text, default: "instance", "The label that identifies the node of an alert."),
@@ -42,8 +44,9 @@ extension ConfigurationReader {
         watch.section("alertmanager") { section, _ in
             let label = section.text("label")?.value ?? "instance"
             let match = section.word("match", AlertmanagerSettings.Match.self)?.value ?? .host
+            let tls = self.clientTLS(&section)
             settings = self.webAddress(&section, "url", isSecret: false).map {
-                AlertmanagerSettings(url: $0, label: label, match: match)
+                AlertmanagerSettings(url: $0, label: label, match: match, tls: tls)
             }
         }
         return settings

@@ -82,6 +82,13 @@ package struct BackupLocation: Sendable, CustomStringConvertible {
         return backups.sorted { $0.createdAt < $1.createdAt }
     }
 
+    /// Tries the requests that scheduled backups send to a bucket, without leaving an object there.
+    package func checkBucket(timeout: Duration) async throws(BackupError) {
+        if case .bucket(let bucket) = self.kind {
+            try await bucket.checkAccess(timeout: timeout)
+        }
+    }
+
     /// Deletes the backups from before a time, except for the newest one, and returns them.
     package func prune(before cutoff: Instant) async throws -> [StoredBackup] {
         let expired = try await self.list().dropLast().filter { $0.createdAt < cutoff }

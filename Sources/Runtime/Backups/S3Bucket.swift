@@ -3,8 +3,10 @@
 
 import Crypto
 import CurlTransfer
+import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
+import SystemIO
 
 /// The objects below one prefix of an S3 bucket.
 struct S3Bucket: Sendable {
@@ -13,8 +15,8 @@ struct S3Bucket: Sendable {
     private static let partLimit = 10_000
     /// The maximum number of pages in a listing, each with up to 1,000 objects.
     private static let pageLimit = 1_000
-    private static let attempts = 3
-    private static let timeout = Duration.seconds(300)
+    /// The name with which access is checked, which is not that of a backup.
+    private static let trialName = "selfheal-doctor"
     private static let transfer = CurlTransfer()
 
     /// `BUCKET` or `BUCKET/PREFIX`.
@@ -22,9 +24,11 @@ struct S3Bucket: Sendable {
     /// Empty, or ends with a slash.
     private let prefix: String
     private let url: String
-    private let signer: HTTPRequest.S3Signer
-    private let sessionToken: Secret<String>?
-    private let authorities: String?
+    private let region: String
+    private let credentials: S3Credentials
+    private let tls: TLSOptions
+    private var attempts = 3
+    private var timeout = Duration.seconds(300)
 
     init(path: Substring, settings: BackupSettings, environment: [String: String]) throws(BackupError) {
         let storage: BackupSettings.Bucket? = if case .bucket(let bucket) = settings.storage { bucket } else { nil }
@@ -37,13 +41,12 @@ struct S3Bucket: Sendable {
         for name in names + [region] {
             try Self.check(name)
         }
-        guard let accessKey = storage?.accessKey ?? variables["AWS_ACCESS_KEY_ID"].map({ Secret($0) }),
-            let secretKey = storage?.secretKey ?? variables["AWS_SECRET_ACCESS_KEY"].map({ Secret($0) })
-        else {
+        guard let credentials = S3Credentials(storage: storage, variables: variables, region: region) else {
             throw BackupError(
                 .invalid,
                 "there are no credentials for s3://\(bucket); set 'access_key' and 'secret_key' under "
-                    + "'disaster_recovery.backup.storage', or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+                    + "'disaster_recovery.backup.storage', AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
+                    + "or AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE"
             )
         }
         if let endpoint = storage?.endpoint ?? variables["AWS_ENDPOINT_URL_S3"] ?? variables["AWS_ENDPOINT_URL"] {
@@ -55,12 +58,13 @@ struct S3Bucket: Sendable {
         }
         self.path = names.joined(separator: "/")
         self.prefix = names.dropFirst().map { "\($0)/" }.joined()
-        self.signer = HTTPRequest.S3Signer(region: region, accessKey: accessKey, secretKey: secretKey)
-        self.sessionToken = storage?.accessKey == nil ? variables["AWS_SESSION_TOKEN"].map { Secret($0) } : nil
-        self.authorities = variables["AWS_CA_BUNDLE"]
+        (self.region, self.credentials) = (region, credentials)
+        var tls = storage?.tls ?? TLSOptions()
+        tls.authorities = tls.authorities ?? variables["AWS_CA_BUNDLE"]
+        self.tls = tls
     }
 
-    /// Refuses a name that would need escaping in a path, because versions of libcurl sign those differently.
+    /// Refuses a name that would need escaping in a path.
     private static func check(_ name: String) throws(BackupError) {
         guard name.utf8.allSatisfy(self.isUnreserved), name != ".", name != ".." else {
             throw BackupError(.invalid, "'\(name.printable)' cannot be used with S3; use only A-Z a-z 0-9 . _ -")
@@ -107,11 +111,7 @@ struct S3Bucket: Sendable {
         guard file.size <= Self.partBytes * Self.partLimit else {
             throw BackupError(.failed, "the backup is larger than 160 GiB; prune old runs, or use a directory")
         }
-        guard let upload = try await self.send("POST", name, query: ["uploads": ""]).text.elements("UploadId").first
-        else {
-            throw BackupError(.failed, "the server of s3://\(self.path) did not start the upload; check 'endpoint'")
-        }
-        let query = ["uploadId": String(upload)]
+        let query = try await self.startUpload(of: name)
         do {
             var parts: [String] = []
             while case let part = try await onOwnThread({ try file.read(Self.partBytes) }), !part.isEmpty {
@@ -126,6 +126,32 @@ struct S3Bucket: Sendable {
             _ = try? await self.send("DELETE", name, query: query)
             throw error
         }
+    }
+
+    /// Starts an upload in parts, and returns the query that identifies it.
+    private func startUpload(of name: String) async throws(BackupError) -> [String: String] {
+        guard let upload = try await self.send("POST", name, query: ["uploads": ""]).element("UploadId") else {
+            throw BackupError(.failed, "the server of s3://\(self.path) did not start the upload; check 'endpoint'")
+        }
+        return ["uploadId": upload]
+    }
+
+    /// Lists, writes and deletes as a scheduled backup does, with one attempt each.
+    ///
+    /// It aborts its upload, because Object Lock would keep a finished object.
+    func checkAccess(timeout: Duration) async throws(BackupError) {
+        var trial = self
+        (trial.attempts, trial.timeout) = (1, timeout)
+        _ = try await trial.list()
+        let query = try await trial.startUpload(of: Self.trialName)
+        do throws(BackupError) {
+            try await trial.send("PUT", Self.trialName, query: query.merging(["partNumber": "1"]) { $1 }, body: [0])
+        } catch {
+            _ = try? await trial.send("DELETE", Self.trialName, query: query)
+            throw error
+        }
+        try await trial.send("DELETE", Self.trialName, query: query)
+        try await trial.delete(Self.trialName)
     }
 
     func download(_ name: String, to path: String) async throws {
@@ -151,74 +177,57 @@ struct S3Bucket: Sendable {
         range: String? = nil,
         body: [UInt8]? = nil
     ) async throws(BackupError) -> HTTPResponse {
-        // The signature covers the sorted query, and older versions of libcurl do not sort it.
-        let pairs = query.sorted { $0.key < $1.key }.map { "\($0.key)=\(Self.escaped($0.value))" }
+        // The signature covers the sorted query.
+        let pairs = query.sorted { $0.key < $1.key }.map { "\($0.key)=\(WebURL.escaped($0.value))" }
         let object = name.map { self.prefix + $0 } ?? ""
-        let digest = SHA256.hash(data: body ?? []).map { String(256 + Int($0), radix: 16).dropFirst() }.joined()
+        // A bucket with Object Lock refuses an upload without a checksum.
+        let checksum = body.map { Base64.text(Array(Insecure.MD5.hash(data: $0))) }
         let headers: KeyValuePairs<String, String?> = [
-            "Content-Type": "application/octet-stream", "Range": range, "x-amz-content-sha256": digest,
-            "x-amz-security-token": self.sessionToken?.reveal(),
+            "Content-Type": "application/octet-stream", "Content-MD5": checksum, "Range": range,
         ]
-        var request = HTTPRequest(
+        let request = HTTPRequest(
             method: method,
             url: "\(self.url)/\(object)\(pairs.isEmpty ? "" : "?")\(pairs.joined(separator: "&"))",
             headers: headers.compactMap { name, value in value.map { HTTPHeader(name, $0) } },
             body: body,
-            timeout: Self.timeout,
+            timeout: self.timeout,
             responseLimit: Self.partBytes,
-            trustedAuthorities: self.authorities,
+            tls: self.tls,
             proxy: .environment
         )
-        request.s3Signer = self.signer
+        guard let url = WebURL(request.url), !url.hasUserInfo else {
+            throw BackupError(.invalid, "the S3 endpoint is not valid; write http(s)://HOST[:PORT]")
+        }
+        let digest = S3Signature.digest(of: body ?? [])
         var (problem, code) = ("", BackupError.Code.failed)
-        for attempt in 1...Self.attempts {
+        for attempt in 1...self.attempts {
             var isTemporary: Bool
             do {
-                let response = try await Self.transfer.perform(request)
+                let keys = try await self.credentials.keys(over: Self.transfer, timeout: self.timeout)
+                let signature = S3Signature(keys: keys, region: self.region, time: SystemWallClock().now)
+                let response = try await Self.transfer.perform(
+                    signature.signing(request, to: url, payloadDigest: digest)
+                )
                 // The request that completes an upload can fail with status 200.
                 let isError = !(200..<300).contains(response.status) || method == "POST" && response.hasError
                 guard isError else {
                     return response
                 }
-                let details = ["Code", "Message"].flatMap { response.text.elements($0).prefix(1) }
-                problem = (["status \(response.status)"] + details.map { $0.prefix(200).printable })
-                    .joined(separator: ": ")
+                problem = response.problem(masking: keys.sessionToken?.reveal())
                 code = response.status == 404 ? .invalid : .failed
-                isTemporary = response.status >= 500 || response.status == 429
+                isTemporary =
+                    response.isTemporaryFailure
+                    || response.element("Code") == "ExpiredToken" && self.credentials.discard()
+            } catch let failure as S3Credentials.Failure {
+                (problem, isTemporary) = (failure.message, failure.isTemporary)
             } catch {
-                (problem, isTemporary) = (error.message, error.isRetriable)
+                (problem, isTemporary) = ("\(error)", (error as? TransferError)?.isRetriable ?? false)
             }
-            guard isTemporary, attempt < Self.attempts, (try? await Task.sleep(for: .seconds(attempt))) != nil else {
+            guard isTemporary, attempt < self.attempts, (try? await Task.sleep(for: .seconds(attempt))) != nil else {
                 break
             }
         }
         let verb = name == nil ? "list" : method == "GET" ? "read" : method == "DELETE" ? "delete" : "write"
         throw BackupError(code, "cannot \(verb) s3://\(self.path)/\(name ?? ""): \(problem)")
-    }
-
-    private static func escaped(_ text: String) -> String {
-        text.utf8.map { byte -> String in
-            self.isUnreserved(byte)
-                ? String(Unicode.Scalar(byte)) : "%" + String(256 + Int(byte), radix: 16, uppercase: true).dropFirst()
-        }.joined()
-    }
-}
-
-extension HTTPResponse {
-    fileprivate var text: Substring {
-        String(decoding: self.body, as: UTF8.self)[...]
-    }
-
-    fileprivate var hasError: Bool {
-        self.text.contains("<Error>")
-    }
-}
-
-extension Substring {
-    /// Returns the contents of the XML elements with this name, which in S3's responses have no attributes.
-    fileprivate func elements(_ name: String) -> [Substring] {
-        self.split(separator: "<\(name)>", omittingEmptySubsequences: false).dropFirst().compactMap { rest in
-            rest.firstRange(of: "</\(name)>").map { rest[..<$0.lowerBound] }
-        }
     }
 }

@@ -36,7 +36,7 @@ struct ConsulClient: SourceClient {
             url: "\(self.settings.url)/v1/\(path)?raw\(datacenter)",
             headers: token.map { [HTTPHeader("X-Consul-Token", $0.reveal())] } ?? [],
             timeout: self.settings.caching.timeout.duration,
-            trustedAuthorities: self.settings.authorities
+            tls: self.settings.tls
         )
         let response = try await self.transfer.ask("Consul", request)
         guard response.status == 200 || response.status == 404 else {

@@ -128,7 +128,7 @@ final class VaultSession: Sendable {
             headers: headers.compactMap { $0 },
             body: body?.bytes,
             timeout: self.settings.caching.timeout.duration,
-            trustedAuthorities: self.settings.authorities
+            tls: self.settings.tls
         )
         let response = try await self.transfer.ask("Vault", request)
         return Reply(

@@ -5,7 +5,6 @@ import CurlTransfer
 import HTTPRequests
 import RunPlan
 import RunVocabulary
-import SecretSources
 import SelfhealConfiguration
 import Synchronization
 
@@ -66,28 +65,22 @@ final class EtcdLease: Sendable {
     /// Tries each endpoint once, starting with the one that answered last.
     private func call(_ path: String, _ body: JSON) async throws(Failure) -> JSON {
         let settings = self.configuration.highAvailability
-        let (endpoints, timeout) = (settings.etcdEndpoints, settings.lease.duration / 4)
+        let endpoints = settings.etcdEndpoints
+        let gateway = EtcdGateway(
+            transfer: self.transfer,
+            inventory: self.configuration.inventory,
+            secrets: self.configuration.secrets,
+            timeout: settings.lease.duration / 4
+        )
         let first = self.state.withLock { $0.endpoint }
         var problems: [String] = []
         for index in endpoints.indices.map({ ($0 + first) % endpoints.count }) {
-            var request = HTTPRequest(
-                method: "POST",
-                url: "\(endpoints[index])/v3/\(path)",
-                body: Array(body.text.utf8),
-                timeout: timeout,
-                connectTimeout: timeout
-            )
-            do {
-                let endpoint = self.configuration.inventory.endpoint(for: request.url)
-                _ = try request.apply(endpoint, secrets: self.configuration.secrets)
-                let response = try await self.transfer.perform(request)
-                if response.status == 200, let answer = try? JSON(parsing: response.body) {
-                    self.state.withLock { $0.endpoint = index }
-                    return answer
-                }
-                problems.append("\(endpoints[index]) answered with status \(response.status)")
+            do throws(EtcdGateway.Failure) {
+                let answer = try await gateway.call(path, at: endpoints[index], body)
+                self.state.withLock { $0.endpoint = index }
+                return answer
             } catch {
-                problems.append("\(endpoints[index]): \(error)")
+                problems.append(error.message)
             }
         }
         throw Failure(message: "etcd is unavailable: \(problems.joined(separator: "; "))")

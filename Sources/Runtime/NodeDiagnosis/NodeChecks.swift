@@ -82,12 +82,13 @@ struct NodeChecks: Sendable {
         let unknown = Fact.unknown("no certificate: \(result["problem"]?.text ?? "")")
         return [
             "tls.enabled": .bool(true), "tls.days_left": result["days_left"] ?? unknown,
-            "tls.trusted": hasOwnCA ? .unknown("the monitor has its own 'ca_file'") : result["trusted"] ?? unknown,
+            "tls.trusted": hasOwnCA
+                ? .unknown("the monitor has its own 'ca_file' or server name") : result["trusted"] ?? unknown,
             "tls.problem": hasOwnCA ? .string("") : result["problem"] ?? .string(""),
         ]
     }
 
-    /// Returns the `tls` probe for a monitor, and whether the monitor trusts a CA that this probe does not use.
+    /// Returns the `tls` probe for a monitor, and whether the monitor has TLS settings that this probe does not use.
     private func handshake(for question: ProbeRequest.Question, of node: Node) -> (ProbeCall<String>, Bool)? {
         let cluster = self.inventory.cluster(of: node)
         switch question {
@@ -97,13 +98,18 @@ struct NodeChecks: Sendable {
                 return nil
             }
             let origin = cluster.endpoint(for: "https://\(WebURL.bracketed(url.host)):\(url.port)")
-            let hasOwnCA = cluster.endpoint(for: text)?.authorities != origin?.authorities
+            let own = cluster.endpoint(for: text)
+            let hasHostHeader = own?.headers.keys.contains { $0.lowercased() == "host" } ?? false
+            let hasOwnCA = (own?.tls ?? TLSOptions()) != (origin?.tls ?? TLSOptions()) || hasHostHeader
             return (ProbeCall<String>(.tls, ["port": "\(url.port)"]), hasOwnCA)
         case .kafka, .tcp("broker"):
             guard let encryption = cluster.kafka?.encryption, let port = question.port(of: node) else {
                 return nil
             }
-            return (ProbeCall<String>(.tls, ["port": "\(port)"]), encryption.authorities != nil)
+            return (
+                ProbeCall<String>(.tls, ["port": "\(port)"]),
+                encryption.authorities != nil || encryption.serverName != nil
+            )
         default: return nil
         }
     }

@@ -125,7 +125,7 @@ struct DiscoveryQuery {
         }
         let url =
             "\(consul?.url ?? Self.localConsul)/v1/catalog/service/\(WebURL.escaped(service))?\(query.joined(separator: "&"))"
-        var request = HTTPRequest(url: url, responseLimit: Self.bodyLimit, trustedAuthorities: consul?.authorities)
+        var request = HTTPRequest(url: url, responseLimit: Self.bodyLimit, tls: consul?.tls ?? TLSOptions())
         let response: HTTPResponse
         do {
             if let token = consul?.token {

@@ -93,11 +93,9 @@ package struct TraceSettings: Sendable {
             request.headers = []
         }
         request.headers.append(HTTPHeader("Content-Type", usesJSON ? "application/json" : "application/x-protobuf"))
-        request.trustedAuthorities = variables[variables.exporterName("CERTIFICATE")]
-        if let certificate = variables[variables.exporterName("CLIENT_CERTIFICATE")] {
-            let key = variables[variables.exporterName("CLIENT_KEY")] ?? certificate
-            request.identity = TLSConnection.Identity(certificate: certificate, key: key)
-        }
+        request.tls.authorities = variables[variables.exporterName("CERTIFICATE")]
+        request.tls.certificate = variables[variables.exporterName("CLIENT_CERTIFICATE")]
+        request.tls.key = variables[variables.exporterName("CLIENT_KEY")]
         let compression = variables.exporterName("COMPRESSION")
         if ![nil, "none"].contains(variables[compression]?.lowercased()) {
             variables.warn(compression, "is ignored: spans are sent uncompressed")

@@ -56,7 +56,7 @@ struct SocketMode: Sendable {
             throw WebSocketError("Slack did not return a wss:// address")
         }
         var options = WebSocket.Options()
-        options.trustedAuthorities = self.app.endpoint.trustedAuthorities
+        options.trustedAuthorities = self.app.endpoint.tls.authorities
         options.proxy = self.app.endpoint.proxy?.reveal()
         let socket = try await WebSocket(to: url, options: options)
         defer { socket.close() }

@@ -4,6 +4,7 @@
 import CurlTransfer
 import Probes
 import RunPlan
+import RunVocabulary
 
 /// A byte stream over TLS, to a broker or a ZooKeeper server.
 struct EncryptedStream: ByteStream {
@@ -14,7 +15,7 @@ struct EncryptedStream: ByteStream {
     init(
         _ address: String,
         _ port: UInt16,
-        _ encryption: KafkaAccess.Encryption,
+        _ encryption: TLSOptions,
         _ timeout: Duration,
         _ prober: SocketProber
     ) async throws(TransferError) {
@@ -22,6 +23,7 @@ struct EncryptedStream: ByteStream {
         let handshake = TLSHandshake(
             address: address,
             port: port,
+            name: encryption.serverName,
             timeout: timeout,
             trustedAuthorities: encryption.authorities
         )

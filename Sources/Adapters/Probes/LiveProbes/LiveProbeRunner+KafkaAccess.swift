@@ -30,7 +30,9 @@ extension LiveProbeRunner {
         let password = try login.password.map { source throws(SecretReading.Problem) in try SecretReading.read(source) }
         if let source = login.token {
             found.login = KafkaLogin(
-                tokens: BearerTokens(TokenRequest(source: source, client: login.user, secret: password))
+                tokens: BearerTokens(
+                    TokenRequest(source: source, client: login.user, secret: password, tls: login.tokenTLS)
+                )
             )
         } else if let password {
             found.login = KafkaLogin(mechanism, user: login.user, password: password, keys: self.kafkaKeys)

@@ -36,7 +36,7 @@ extension LiveProbeRunner {
             else {
                 return ["problem": .string("the node has no port '\(asked.port ?? "")'")]
             }
-            url = "http://\(WebURL.bracketed(node.host)):\(port)/jolokia/"
+            url = inventory.url(of: node, port: port, path: "/jolokia/")
         }
         let members = [
             JSONMember("type", "read"), JSONMember("mbean", .string(asked[required: "mbean"])),

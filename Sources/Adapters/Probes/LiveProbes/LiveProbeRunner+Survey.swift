@@ -161,7 +161,7 @@ extension LiveProbeRunner {
 
     private func addingConfiguration(
         to member: ClusterSurvey.Member,
-        _ encryption: RunPlan.KafkaAccess.Encryption?
+        _ encryption: TLSOptions?
     ) async -> ClusterSurvey.Member {
         var member = member
         var probe = ZooKeeperProbe(

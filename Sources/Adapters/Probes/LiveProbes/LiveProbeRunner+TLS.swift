@@ -35,7 +35,7 @@ extension LiveProbeRunner {
         let handshake = TLSHandshake(
             address: place.host,
             port: place.port,
-            name: asked["name"],
+            name: asked["name"] ?? endpoint?.tls.serverName,
             timeout: timeout.duration,
             trustedAuthorities: endpoint?.authorities ?? self.trustedAuthorities
         )

@@ -177,57 +177,6 @@ package struct LiveProbeRunner: ProbeRunner {
         return facts
     }
 
-    private func askHTTP(
-        url: String?,
-        port: String?,
-        path: String,
-        of node: Node?,
-        in inventory: Inventory,
-        _ timeout: Milliseconds
-    ) async -> [String: Fact] {
-        let address: String
-        let number: UInt16
-        var asked = path
-        if let url {
-            guard let parts = WebURL(url), !parts.isEncrypted, !parts.hasUserInfo, inventory.endpoint(for: url) == nil
-            else {
-                // Do not quote the URL, because it may contain a password.
-                return url.hasPrefix("https://") || url.hasPrefix("http://")
-                    ? await self.askHTTPS(url, in: inventory, timeout)
-                    : ["problem": .string("the URL must begin with 'http://' or 'https://'")]
-            }
-            (address, number, asked) = (parts.host, parts.port, parts.target)
-        } else {
-            guard let node, let port, let known = node.port(named: port).flatMap({ UInt16(exactly: $0) }) else {
-                return ["problem": .string("the node has no port '\(port ?? "")'")]
-            }
-            let url = "http://\(WebURL.bracketed(node.host)):\(known)\(path)"
-            if path.hasPrefix("/"), inventory.endpoint(for: url) != nil {
-                return await self.askHTTPS(url, in: inventory, timeout)
-            }
-            (address, number) = (node.host, known)
-        }
-        var probe = HTTPProbe(address: address, port: number, path: asked, timeout: timeout.duration)
-        // The headers and the sizes of chunks count too.
-        probe.readLimit += 2 * (self.outputLimit - min(self.outputLimit, OutputLimit.standard))
-        let start = ContinuousClock.now
-        switch await probe.get(using: self.prober) {
-        case .answered(let response):
-            var facts: [String: Fact] = [
-                "answered": .bool(true),
-                "status": .int(Int64(response.status)),
-                "latency": .span(Milliseconds(ContinuousClock.now - start)),
-                "problem": .string(""),
-            ]
-            facts.merge(self.facts(ofBody: response.body, isTruncated: response.isTruncated)) { _, new in new }
-            facts["headers"] = ResponseHeaders.lines(response.headers.map { ($0.name, $0.value) }).map { .strings($0) }
-            return facts
-        case .malformed(let what): return ["answered": .bool(true), "problem": .string("not HTTP: \(what)")]
-        case .failed(.refused): return ["answered": .bool(false), "problem": .string("connection refused")]
-        case .failed(let outcome): return ["problem": .string("\(outcome)")]
-        }
-    }
-
     // MARK: ZooKeeper
 
     private func askZooKeeper(

@@ -23,7 +23,7 @@ extension ZooKeeperProbe {
         self.dial = inventory.zookeeperEncryption.map(Self.dial)
     }
 
-    static func dial(with encryption: KafkaAccess.Encryption) -> ZooKeeperDial {
+    static func dial(with encryption: TLSOptions) -> ZooKeeperDial {
         { address, port, timeout, prober throws(SocketFailure) in
             do throws(TransferError) {
                 return try await EncryptedStream(address, port, encryption, timeout, prober)

@@ -17,13 +17,13 @@ package struct HTTPResponse: Hashable, Sendable {
     package enum Malformed: String, Error, Hashable, Sendable {
         case notHTTP = "the response does not start with an HTTP status line"
         case headersUnfinished = "the headers are incomplete"
-        case tooManyHeaders = "the response has more than 200 headers, or more than 64 KiB of headers"
+        case tooManyHeaders = "the response has more than 64 KiB of headers"
         case badHeader = "a header line has no colon"
         case bodyCutShort = "the body is shorter than announced"
+        case badLength = "the Content-Length is not a number"
         case badChunk = "the chunked encoding of the body is invalid"
     }
 
-    private static let headerCountLimit = 200
     private static let headerSizeLimit = 64 << 10
 
     package var status: Int
@@ -70,13 +70,19 @@ package struct HTTPResponse: Hashable, Sendable {
         guard bytes[position...].starts(with: Array("HTTP/1.".utf8)) else { throw .notHTTP }
         var lines: [[UInt8]] = []
         while true {
-            guard position < Self.headerSizeLimit, lines.count <= Self.headerCountLimit else { throw .tooManyHeaders }
+            guard position < Self.headerSizeLimit else { throw .tooManyHeaders }
             guard let end = bytes[position...].firstIndex(of: UInt8(ascii: "\n")) else { throw .headersUnfinished }
             var line = Array(bytes[position..<end])
             if line.last == UInt8(ascii: "\r") { line.removeLast() }
             position = end + 1
             if line.isEmpty { return lines }
-            lines.append(line)
+            // A line that begins with a blank continues the header before it.
+            let rest = line.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
+            if rest.count < line.count, lines.count > 1 {
+                lines[lines.count - 1] += [UInt8(ascii: " ")] + rest
+            } else {
+                lines.append(line)
+            }
         }
     }
 
@@ -120,9 +126,9 @@ package struct HTTPResponse: Hashable, Sendable {
             }
             return body
         }
-        guard let length = self.value(of: "Content-Length", in: headers).flatMap({ Int($0) }), length >= 0 else {
-            return rest
-        }
+        guard let announced = self.value(of: "Content-Length", in: headers) else { return rest }
+        // A proxy may have joined two equal headers with a comma.
+        guard let length = Int(announced.prefix { $0 != "," }), length >= 0 else { throw .badLength }
         guard rest.count >= length || isTruncated else { throw .bodyCutShort }
         return Array(rest.prefix(length))
     }

@@ -30,7 +30,8 @@ struct DoctorCommand: AsyncParsableCommand {
         commandName: "doctor",
         abstract: "Check the libraries, hosts, store, channels and daemon, and suggest fixes.",
         discussion: """
-            It also checks the cluster id in ZooKeeper and the needs of watched runbooks. It changes nothing. \
+            It also checks the cluster id in ZooKeeper, access to S3 and etcd, and the needs of watched runbooks. \
+            It changes nothing. \
             Without a configuration it checks only the libraries.
 
             Exit status: 0 without problems, 1 with problems, 2 for wrong usage, 3 for an internal failure.
@@ -73,6 +74,8 @@ struct DoctorCommand: AsyncParsableCommand {
         let clusters = self.cluster.name == nil ? all.perCluster : [configuration]
         async let libraries = Self.libraries()
         async let daemon = DaemonCheck.findings(in: all)
+        let checks = ServiceChecks(configuration: all, timeout: min(self.timeout.length, .seconds(10)).duration)
+        async let services = checks.findings()
         let store = await Self.store(of: configuration)
         async let pendingIDs = self.clusterIDs(in: clusters)
         async let complete = ChannelFacts.checking(configuration, within: self.timeout.length.duration)
@@ -97,6 +100,7 @@ struct DoctorCommand: AsyncParsableCommand {
             examination.prerequisites += source.problems.map { Finding(source.name, .wrong, $0, remedy: remedy) }
         }
         examination.prerequisites += await ListenerTLS.findings(in: all) + daemon
+        examination.prerequisites += await services
         let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
         let limit = min(self.timeout.length, .seconds(15))
         for cluster in clusters {

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import RunPlan
+import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 
@@ -53,12 +54,12 @@ struct KafkaAccessOptions: ParsableArguments {
         guard self.key == nil || self.certificate != nil else {
             throw ValidationError("--key needs --certificate")
         }
-        let encryption = KafkaAccess.Encryption(
+        let encryption = TLSOptions(
             authorities: self.caFile?.absolutePath,
             certificate: self.certificate?.absolutePath,
             key: self.key?.absolutePath
         )
-        let isEncrypted = self.tls || encryption != KafkaAccess.Encryption()
+        let isEncrypted = self.tls || encryption != TLSOptions()
         return KafkaAccess(encryption: isEncrypted ? encryption : nil, login: try self.login())
     }
 

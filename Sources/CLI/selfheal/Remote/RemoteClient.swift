@@ -131,10 +131,13 @@ struct RemoteClient {
             body: body,
             timeout: self.timeout,
             responseLimit: Self.responseLimit,
-            trustedAuthorities: self.authorities
+            tls: TLSOptions(
+                authorities: self.authorities,
+                certificate: self.identity?.certificate,
+                key: self.identity?.key
+            )
         )
         request.headers += self.token.map { [HTTPHeader("Authorization", "Bearer \($0.reveal())")] } ?? []
-        request.identity = self.identity
         let response: HTTPResponse
         do throws(TransferError) {
             response = try await self.transfer.perform(request)

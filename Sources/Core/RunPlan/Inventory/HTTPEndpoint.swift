@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The credentials, headers, CA file and proxy for probes and requests under one URL prefix.
+package import RunVocabulary
+
+/// The credentials, headers, TLS settings and proxy for probes and requests under one URL prefix.
 package struct HTTPEndpoint: Hashable, Sendable, Codable {
     /// A scheme, a host, a port and an optional path; the host `*` stands for the host of any node.
     package var url: String
@@ -14,6 +16,9 @@ package struct HTTPEndpoint: Hashable, Sendable, Codable {
     package var headers: [String: String] = [:]
     /// A PEM file of certificate authorities to trust instead of the system's.
     package var authorities: String?
+    private var certificate: String?
+    private var key: String?
+    private var serverName: String?
     /// The URL of a proxy; its password is a reference.
     package var proxy: String?
 
@@ -31,6 +36,22 @@ package struct HTTPEndpoint: Hashable, Sendable, Codable {
         return (url, named != self.url)
     }
 
+    /// The TLS settings, which are stored as separate fields.
+    package var tls: TLSOptions {
+        get {
+            TLSOptions(
+                authorities: self.authorities,
+                certificate: self.certificate,
+                key: self.key,
+                serverName: self.serverName
+            )
+        }
+        set {
+            (self.authorities, self.serverName) = (newValue.authorities, newValue.serverName)
+            (self.certificate, self.key) = (newValue.certificate, newValue.key)
+        }
+    }
+
     private enum CodingKeys: String, CodingKey {
         case url = "url"
         case username = "username"
@@ -38,11 +59,21 @@ package struct HTTPEndpoint: Hashable, Sendable, Codable {
         case token = "token"
         case headers = "headers"
         case authorities = "authorities"
+        case certificate = "certificate"
+        case key = "key"
+        case serverName = "serverName"
         case proxy = "proxy"
     }
 }
 
 extension Inventory {
+    /// Returns the URL of a path on a node's port, with `https` if only such an endpoint applies to it.
+    package func url(of node: Node, port: UInt16, path: String) -> String {
+        let place = "\(WebURL.bracketed(node.host)):\(port)\(path)"
+        let isEncrypted = self.endpoint(for: "https://\(place)") != nil && self.endpoint(for: "http://\(place)") == nil
+        return "\(isEncrypted ? "https" : "http")://\(place)"
+    }
+
     /// The endpoint that applies to a URL: a named host wins over `*`, then the longest path.
     ///
     /// Scheme, host and port must be equal, so credentials never reach another server.

@@ -15,7 +15,7 @@ package struct Inventory: Hashable, Sendable, Codable {
     /// The znode under which Kafka keeps its data, such as `/kafka`; `nil` for the root.
     package var zookeeperChroot: String?
     /// The TLS settings for ZooKeeper's client port; `nil` if it speaks plain text.
-    package var zookeeperEncryption: KafkaAccess.Encryption?
+    package var zookeeperEncryption: TLSOptions?
     /// The nodes, always sorted by name.
     ///
     /// Stored inventories have this order too.

@@ -1,30 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunVocabulary
+
 /// The encryption and authentication that the brokers' listeners require.
 package struct KafkaAccess: Hashable, Sendable, Codable {
-    package struct Encryption: Hashable, Sendable, Codable {
-        /// A PEM file of certificate authorities to trust instead of the system's.
-        package var authorities: String?
-        /// The client certificate for mutual TLS.
-        ///
-        /// Set both it and `key`, or neither.
-        package var certificate: String?
-        package var key: String?
-
-        package init(authorities: String? = nil, certificate: String? = nil, key: String? = nil) {
-            self.authorities = authorities
-            self.certificate = certificate
-            self.key = key
-        }
-
-        private enum CodingKeys: String, CodingKey {
-            case authorities = "authorities"
-            case certificate = "certificate"
-            case key = "key"
-        }
-    }
-
     package struct Login: Hashable, Sendable, Codable {
         package enum Mechanism: String, Hashable, Sendable, Codable, CaseIterable {
             case plain = "PLAIN"
@@ -42,6 +22,8 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
         package var password: SecretSource?
         /// `nil` unless the mechanism is OAUTHBEARER.
         package var token: TokenSource?
+        /// The TLS settings for the token endpoint, or `nil` if it has only the authorities in ``token``.
+        package var tokenTLS: TLSOptions?
 
         package init(_ mechanism: Mechanism, user: String, password: SecretSource?, token: TokenSource? = nil) {
             self.mechanism = mechanism
@@ -55,6 +37,7 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
             case user = "user"
             case password = "password"
             case token = "token"
+            case tokenTLS = "tokenTLS"
         }
     }
 
@@ -86,16 +69,16 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
             case login = "login"
         }
 
-        package var encryption: Encryption?
+        package var encryption: TLSOptions?
         package var login: Login?
 
-        package init(encryption: Encryption? = nil, login: Login? = nil) {
+        package init(encryption: TLSOptions? = nil, login: Login? = nil) {
             self.encryption = encryption
             self.login = login
         }
     }
 
-    package var encryption: Encryption?
+    package var encryption: TLSOptions?
     package var login: Login?
     /// `nil` if controllers have the same settings as brokers.
     package var controllers: Controllers?
@@ -105,7 +88,7 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
         self.controllers.map { KafkaAccess(encryption: $0.encryption, login: $0.login) } ?? self
     }
 
-    package init(encryption: Encryption? = nil, login: Login? = nil) {
+    package init(encryption: TLSOptions? = nil, login: Login? = nil) {
         self.encryption = encryption
         self.login = login
     }

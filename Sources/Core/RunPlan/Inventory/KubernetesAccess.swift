@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunVocabulary
+
 /// The address and credentials of the Kubernetes API.
 package struct KubernetesAccess: Hashable, Sendable, Codable {
     /// The API's name inside every cluster.
@@ -22,6 +24,9 @@ package struct KubernetesAccess: Hashable, Sendable, Codable {
     package var token: SecretSource?
     /// A PEM file of certificate authorities to trust instead of the system's.
     package var authorities: String?
+    private var certificate: String?
+    private var key: String?
+    private var serverName: String?
     /// A kubeconfig file, which replaces the other settings and is read for each request.
     package var kubeconfig: String?
     /// The context of ``kubeconfig``, or `nil` for its current one.
@@ -39,10 +44,29 @@ package struct KubernetesAccess: Hashable, Sendable, Codable {
         self.context = context
     }
 
+    /// The TLS settings, which are stored as separate fields.
+    package var tls: TLSOptions {
+        get {
+            TLSOptions(
+                authorities: self.authorities,
+                certificate: self.certificate,
+                key: self.key,
+                serverName: self.serverName
+            )
+        }
+        set {
+            (self.authorities, self.serverName) = (newValue.authorities, newValue.serverName)
+            (self.certificate, self.key) = (newValue.certificate, newValue.key)
+        }
+    }
+
     private enum CodingKeys: String, CodingKey {
         case url = "url"
         case token = "token"
         case authorities = "authorities"
+        case certificate = "certificate"
+        case key = "key"
+        case serverName = "serverName"
         case kubeconfig = "kubeconfig"
         case context = "context"
     }

@@ -3,6 +3,7 @@
 
 import KafkaSurvey
 import RunPlan
+import RunVocabulary
 import SelfhealConfiguration
 
 /// The file with the values that a cluster cannot tell.
@@ -141,11 +142,11 @@ struct SiteFile {
         return entries.isEmpty ? [] : ["kafka:"] + entries.map { "  \($0)" }
     }
 
-    private static func fields(_ encryption: KafkaAccess.Encryption?, _ login: KafkaAccess.Login?) -> FlowYAML.Fields {
+    private static func fields(_ encryption: TLSOptions?, _ login: KafkaAccess.Login?) -> FlowYAML.Fields {
         [("tls", encryption.map { Self.text(of: $0) }), ("sasl", login.flatMap { Self.text(of: $0) })]
     }
 
-    private static func text(of encryption: KafkaAccess.Encryption) -> String {
+    private static func text(of encryption: TLSOptions) -> String {
         let files = [
             ("ca_file", encryption.authorities), ("certificate", encryption.certificate), ("key", encryption.key),
         ]

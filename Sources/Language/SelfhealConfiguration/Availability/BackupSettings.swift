@@ -16,6 +16,7 @@ package struct BackupSettings: Hashable, Sendable {
         /// The credentials; without them the environment's `AWS_*` variables apply.
         package var accessKey: Secret<String>?
         package var secretKey: Secret<String>?
+        package var tls = TLSOptions()
     }
 
     package enum Storage: Hashable, Sendable {
@@ -55,6 +56,7 @@ extension KeyTable {
 
     private static let backupStorage = KeyTable(
         "backup_storage",
+        including: [.clientTLS],
         [
             Key("type", .word(["directory", "s3"]), required: true, "The kind of storage."),
             Key("directory", .path, "The directory, for the type 'directory'."),
@@ -62,7 +64,7 @@ extension KeyTable {
             Key("prefix", .text, "The start of each object's name in the bucket."),
             Key("endpoint", .text, "The URL of an S3 service other than Amazon's."),
             Key("region", .text, default: "us-east-1", "The bucket's region."),
-            Key("access_key", .text, "The access key. Defaults to AWS_ACCESS_KEY_ID."),
+            Key("access_key", .text, "The access key. Defaults to AWS_ACCESS_KEY_ID, and then to a web identity."),
             Key("secret_key", .text, "The secret key. Defaults to AWS_SECRET_ACCESS_KEY."),
             Key("encryption", .flag, default: true, "Whether backups are encrypted with 'key_file'."),
             Key("key_file", .path, "A file with the encryption key."),

@@ -64,7 +64,8 @@ extension ConfigurationReader {
         guard let type = self.choice("type", of: ["directory", "s3"], storage) else {
             return nil
         }
-        let bucketKeys = ["bucket", "prefix", "endpoint", "region", "access_key", "secret_key"]
+        let bucketKeys =
+            ["bucket", "prefix", "endpoint", "region", "access_key", "secret_key"] + KeyTable.clientTLS.names
         let (needed, unused) = type.value == "s3" ? ("bucket", ["directory"]) : ("directory", bucketKeys)
         for pair in storage.pairs(of: unused) {
             let other = "'type: \(type.value == "s3" ? "directory" : "s3")'"
@@ -89,7 +90,8 @@ extension ConfigurationReader {
                 endpoint: endpoint?.value,
                 region: storage.text("region")?.value ?? "us-east-1",
                 accessKey: storage.text("access_key").map { Secret($0.value) },
-                secretKey: self.secret("secret_key", &storage)?.value
+                secretKey: self.secret("secret_key", &storage)?.value,
+                tls: self.clientTLS(&storage)
             )
         )
     }

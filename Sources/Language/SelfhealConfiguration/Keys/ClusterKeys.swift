@@ -25,7 +25,7 @@ extension KeyTable {
             Key("zookeeper_chroot", .text, "The path at the end of Kafka's zookeeper.connect, such as /kafka."),
             Key(
                 "zookeeper_tls",
-                .either(.flag, .table(.kafkaTLS)),
+                .either(.flag, .table(.clientTLS)),
                 "Whether the 'port' of the ZooKeeper nodes is their secureClientPort, or the TLS settings for it."
             ),
         ] + NodeList.all.map { Key($0.key, .list(.table(.node)), $0.description) }

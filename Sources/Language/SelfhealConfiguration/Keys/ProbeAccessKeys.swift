@@ -21,23 +21,14 @@ extension KeyTable {
     private static let kafkaListener = KeyTable(
         "kafka_listener",
         [
-            Key("tls", .either(.flag, .table(.kafkaTLS)), "Whether probes use TLS, or the TLS settings."),
+            Key("tls", .either(.flag, .table(.clientTLS)), "Whether probes use TLS, or the TLS settings."),
             Key("sasl", .table(.kafkaSASL), "The SASL login of probes."),
         ]
     )
 
-    static let kafkaTLS = KeyTable(
-        "kafka_tls",
-        [
-            .caFile,
-            Key("certificate", .path, "A PEM file with the client certificate."),
-            Key("key", .path, "A PEM file with the certificate's private key. Defaults to the certificate's file."),
-        ],
-        rules: [.key("key", needs: "certificate")]
-    )
-
     static let kafkaSASL = KeyTable(
         "kafka_sasl",
+        including: [.clientTLS],
         [
             Key(
                 "mechanism",
@@ -51,11 +42,14 @@ extension KeyTable {
                 .text,
                 "That user's password: ${NAME}, ${file:PATH} or ${vault:PATH#KEY}. It is read for each probe."
             ),
-            Key("token_url", .text, "For OAUTHBEARER: the OAuth token endpoint, which accepts client credentials."),
+            Key(
+                "token_url",
+                .text,
+                "For OAUTHBEARER: the OAuth token endpoint, which accepts client credentials. The TLS keys apply to it."
+            ),
             Key("client_id", .text, "The OAuth client's id."),
             Key("client_secret", .text, "The OAuth client's secret: ${NAME}, ${file:PATH} or ${vault:PATH#KEY}."),
             Key("scope", .text, "The OAuth scopes to request, separated by spaces."),
-            Key("ca_file", .path, "A PEM file of the authorities to trust for 'token_url', in place of the system's."),
             Key("token_command", .command, "For OAUTHBEARER: a program that prints a token, with its arguments."),
         ],
         rules: [
@@ -65,6 +59,7 @@ extension KeyTable {
 
     static let kubernetes = KeyTable(
         "kubernetes",
+        including: [.clientTLS],
         [
             Key("in_cluster", .flag, default: false, "Whether to use the service account of Selfheal's own pod."),
             Key("kubeconfig", .path, "A kubeconfig file. It is read for each request."),
@@ -75,13 +70,13 @@ extension KeyTable {
                 .text,
                 "The token of a service account: ${NAME} or ${file:PATH}. It is read for each request."
             ),
-            .caFile,
         ],
         rules: [.atLeastOne(["in_cluster", "kubeconfig", "url"]), .key("context", needs: "kubeconfig")]
     )
 
     static let endpoint = KeyTable(
         "endpoint",
+        including: [.clientTLS],
         [
             Key(
                 "url",
@@ -89,7 +84,7 @@ extension KeyTable {
                 required: true,
                 "The URLs to which the entry applies. Scheme, host and port must be equal, and a path must be a prefix. The host * matches the 'host' of any node."
             ),
-            Key("username", .text, "The user for basic authentication."),
+            Key("username", .text, "The user for basic authentication, or for etcd's login."),
             Key(
                 "password",
                 .text,
@@ -100,7 +95,6 @@ extension KeyTable {
                 .text,
                 "A bearer token: ${NAME}, ${file:PATH} or ${vault:PATH#KEY}. It is read for each request."
             ),
-            .caFile,
             Key(
                 "proxy",
                 .text,

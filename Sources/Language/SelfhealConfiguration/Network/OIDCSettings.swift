@@ -20,7 +20,7 @@ package struct OIDCSettings: Hashable, Sendable {
     /// The roles of each group.
     package var groupRoles: [String: [String]] = [:]
     package var algorithms = ["RS256", "ES256"]
-    package var authorities: String?
+    package var tls = TLSOptions()
     package var sessionLifetime = Milliseconds.minutes(12 * 60)
 
     package func roles(of groups: [String]) -> [String] {

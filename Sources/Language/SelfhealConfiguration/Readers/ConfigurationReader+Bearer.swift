@@ -3,12 +3,13 @@
 
 import KeyTables
 import RunPlan
+import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
 /// Reads the keys of `kafka.sasl` for the mechanism OAUTHBEARER.
 extension ConfigurationReader {
-    private static let endpointKeys = ["token_url", "client_id", "client_secret", "scope", "ca_file"]
+    private static let endpointKeys = ["token_url", "client_id", "client_secret", "scope"] + KeyTable.clientTLS.names
     static let tokenKeys = Self.endpointKeys + ["token_command"]
 
     func bearerLogin(_ reader: inout MappingReader) -> KafkaAccess.Login? {
@@ -50,11 +51,13 @@ extension ConfigurationReader {
             self.secretSource($0, "a client secret")
         }
         let scope = reader.text("scope")?.value
-        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
+        let tls = self.clientTLS(&reader)
         guard let url, let client, let secret else {
             return nil
         }
-        let source = KafkaAccess.TokenSource.endpoint(url: url.value, scope: scope, authorities: authorities)
-        return KafkaAccess.Login(.oauthBearer, user: client.value, password: secret, token: source)
+        let source = KafkaAccess.TokenSource.endpoint(url: url.value, scope: scope, authorities: tls.authorities)
+        var login = KafkaAccess.Login(.oauthBearer, user: client.value, password: secret, token: source)
+        login.tokenTLS = tls == TLSOptions(authorities: tls.authorities) ? nil : tls
+        return login
     }
 }

@@ -216,7 +216,7 @@ extension ConfigurationReader {
                 ChannelConfiguration.Header(name.value, $0.value)
             }
         }
-        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
+        let tls = self.clientTLS(&reader)
         let credentials = self.credentials(&reader)
         let proxy = self.channelProxy(&reader)
         return url.map {
@@ -224,7 +224,7 @@ extension ConfigurationReader {
                 url: $0,
                 headers: headers,
                 signingKey: key,
-                trustedAuthorities: authorities,
+                tls: tls,
                 credentials: credentials,
                 proxy: proxy
             )
@@ -330,6 +330,7 @@ extension KeyTable {
             ),
             Key("from", .text, required: true, aliases: ["from_email"], "The sender."),
             Key("to", .texts, aliases: ["to_emails"], "The recipients. Without them, the channel only pages people."),
+            .caFile,
             Key("hello", .text, "The name sent with EHLO. Defaults to this machine's host name."),
         ],
         rules: [.atLeastOne(["server", "host"])]
@@ -337,7 +338,7 @@ extension KeyTable {
 
     fileprivate static let post = KeyTable(
         "http_delivery",
-        including: [.connection],
+        including: [.connection, .clientTLS],
         [
             Key("url", .text, aliases: ["webhook_url"], "The receiver's URL."),
             Key("headers", .map(.text), "Further headers, such as Authorization."),
@@ -357,12 +358,11 @@ extension KeyTable {
     static let route = KeyTable(
         "channel_route",
         [
-            .caFile,
             Key(
                 "proxy",
                 .text,
                 "The URL of a proxy, or 'none'. By default mail uses none, and HTTP follows https_proxy, http_proxy and no_proxy."
-            ),
+            )
         ]
     )
 }

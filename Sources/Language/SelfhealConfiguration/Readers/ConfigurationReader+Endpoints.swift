@@ -3,10 +3,11 @@
 
 import KeyTables
 import RunPlan
+import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// `endpoints:`: the credentials, headers, CA file and proxy of HTTP probes and requests.
+/// `endpoints:`: the credentials, headers, TLS settings and proxy of HTTP probes and requests.
 extension ConfigurationReader {
     /// Every probe and request searches the list.
     static let endpointLimit = 1_000
@@ -49,7 +50,7 @@ extension ConfigurationReader {
             endpoint.headers[name.value] = reader.text(node, name.value)?.value
             self.checkHeader(name, hasCredentials: endpoint.password != nil || endpoint.token != nil)
         }
-        endpoint.authorities = reader.text("ca_file").map { self.directories.resolve($0) }
+        endpoint.tls = self.clientTLS(&reader)
         if let proxy = reader.text("proxy") {
             endpoint.proxy = proxy.value
             let parts = proxy.value.split(separator: "://", maxSplits: 1)

@@ -3,6 +3,7 @@
 
 import KeyTables
 import RunPlan
+import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
@@ -12,7 +13,7 @@ extension KeyTable {
         [
             Key("user", .text, "The JMX user. Read-only access is enough."),
             Key("password", .text, "${NAME}, ${file:PATH} or ${vault:PATH#KEY}. It is read for each probe."),
-            Key("tls", .either(.flag, .table(.kafkaTLS)), "Whether the JVMs must use TLS, or the TLS settings."),
+            Key("tls", .either(.flag, .table(.clientTLS)), "Whether the JVMs must use TLS, or the TLS settings."),
         ],
         rules: [.key("user", needs: "password"), .key("password", needs: "user")]
     )

@@ -36,7 +36,7 @@ extension ConfigurationReader {
     }
 
     /// Reads a key that is `true`, `false` or a mapping of TLS settings.
-    func encryption(_ name: String, _ reader: inout MappingReader) -> KafkaAccess.Encryption? {
+    func encryption(_ name: String, _ reader: inout MappingReader) -> TLSOptions? {
         guard let node = reader.take(name) else {
             return nil
         }
@@ -45,23 +45,13 @@ extension ConfigurationReader {
             if let word, !["true", "false"].contains(word.value) {
                 reader.refuse(word, for: name, known: ["true", "false"])
             }
-            return word?.value == "true" ? KafkaAccess.Encryption() : nil
+            return word?.value == "true" ? TLSOptions() : nil
         }
-        guard var inner = MappingReader(node, what: "'\(name)'", keys: .kafkaTLS, sink: self.sink) else {
+        guard var inner = MappingReader(node, what: "'\(name)'", keys: .clientTLS, sink: self.sink) else {
             return nil
         }
         defer { inner.finish() }
-        let authorities = inner.text("ca_file").map { self.directories.resolve($0) }
-        let key = inner.text("key").map { self.directories.resolve($0) }
-        let certificate =
-            key == nil
-            ? inner.text("certificate")
-            : inner.requiredText("certificate", because: "add the certificate that belongs to the key")
-        return KafkaAccess.Encryption(
-            authorities: authorities,
-            certificate: certificate.map { self.directories.resolve($0) },
-            key: key
-        )
+        return self.clientTLS(&inner)
     }
 
     private func login(_ node: YAMLNode) -> (access: KafkaAccess.Login, span: SourceSpan)? {

@@ -16,9 +16,9 @@ extension ConfigurationReader {
         defer { reader.finish() }
         let token = reader.text("token")
         let source = token.flatMap { self.secretSource($0, "a token") }
-        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
+        var tls = self.clientTLS(&reader)
         if let kubeconfig = reader.text("kubeconfig") {
-            for pair in reader.pairs(of: ["url", "in_cluster", "token", "ca_file"]) {
+            for pair in reader.pairs(of: ["url", "in_cluster", "token"] + KeyTable.clientTLS.names) {
                 self.sink.report(.sameMeaning(pair.key.text, "kubeconfig", at: pair.key.span, first: kubeconfig.span))
             }
             return KubernetesAccess(
@@ -35,12 +35,11 @@ extension ConfigurationReader {
             if let url = reader.text("url"), let span = reader.keySpan("in_cluster") {
                 self.sink.report(.sameMeaning("url", "in_cluster", at: url.span, first: span))
             }
-            let usual = KubernetesAccess.inCluster
-            return KubernetesAccess(
-                url: usual.url,
-                token: source ?? usual.token,
-                authorities: authorities ?? usual.authorities
-            )
+            var access = KubernetesAccess.inCluster
+            tls.authorities = tls.authorities ?? access.authorities
+            access.token = source ?? access.token
+            access.tls = tls
+            return access
         }
         let help = "add 'in_cluster: true', 'kubeconfig: PATH', or the API server's address: url: https://10.96.0.1:443"
         guard let url = reader.requiredText("url", because: help) else {
@@ -56,7 +55,9 @@ extension ConfigurationReader {
         if let token, scheme == "http://", !Self.isOnThisMachine(String(place)) {
             self.sink.report(.tokenInTheOpen(at: token.span, url: url.span))
         }
-        return KubernetesAccess(url: url.value, token: source, authorities: authorities)
+        var access = KubernetesAccess(url: url.value, token: source)
+        access.tls = tls
+        return access
     }
 
     private static func isOnThisMachine(_ place: String) -> Bool {

@@ -29,7 +29,7 @@ extension ConfigurationReader {
             }
             settings.algorithms =
                 self.words("algorithms", of: OIDCSettings.knownAlgorithms, oidc) ?? settings.algorithms
-            settings.authorities = oidc.text("ca_file").map { self.directories.resolve($0) }
+            settings.tls = self.clientTLS(&oidc)
             settings.sessionLifetime = self.span("session_lifetime", &oidc)?.value ?? settings.sessionLifetime
             found = settings
         }
@@ -53,6 +53,7 @@ extension ConfigurationReader {
 extension KeyTable {
     static let oidc = KeyTable(
         "oidc",
+        including: [.clientTLS],
         [
             Key(
                 "issuer",
@@ -76,7 +77,6 @@ extension KeyTable {
                 default: OIDCSettings().algorithms,
                 "The signature algorithms that an ID token may use."
             ),
-            .caFile,
             Key(
                 "session_lifetime",
                 .duration(atLeast: .minutes(1)),

@@ -14,9 +14,9 @@ extension ConfigurationReader {
     /// Reads the connection to a vendor, whose address `url` overrides.
     private func vendor(at standard: String, _ reader: inout MappingReader) -> ChannelConfiguration.Webhook? {
         let url = self.address(orElse: standard, &reader)
-        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
+        let tls = self.clientTLS(&reader)
         let proxy = self.channelProxy(&reader)
-        return url.map { ChannelConfiguration.Webhook(url: $0, trustedAuthorities: authorities, proxy: proxy) }
+        return url.map { ChannelConfiguration.Webhook(url: $0, tls: tls, proxy: proxy) }
     }
 
     private func address(orElse standard: String, _ reader: inout MappingReader) -> Secret<String>? {
@@ -206,7 +206,7 @@ extension ConfigurationReader {
 extension KeyTable {
     static let pagerDuty = KeyTable(
         "pagerduty",
-        including: [.route],
+        including: [.route, .clientTLS],
         [
             Key(
                 "routing_key",
@@ -226,7 +226,7 @@ extension KeyTable {
 
     static let sms = KeyTable(
         "sms",
-        including: [.connection],
+        including: [.connection, .clientTLS],
         [
             Key("account_sid", .text, "Twilio's Account SID."),
             Key("auth_token", .text, "Twilio's Auth Token, as ${NAME} or ${file:PATH}."),
@@ -255,7 +255,7 @@ extension KeyTable {
     static let slackApp = ConfigurationReader.KindWord.slack.table(
         "Posts as a Slack app, with one thread per run.",
         name: "slack_app",
-        including: [.route],
+        including: [.route, .clientTLS],
         Key("token", .text, required: true, "The bot token (xoxb-…), as ${NAME} or ${file:PATH}."),
         Key("channel", .text, "The Slack channel's id or name. Without it, the channel only pages people."),
         Key("signing_secret", .text, "The app's signing secret. It enables buttons, through POST /slack/actions."),

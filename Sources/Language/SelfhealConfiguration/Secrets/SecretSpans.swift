@@ -65,7 +65,9 @@ struct SecretSpans {
             return isSuspect || path.last == "heartbeat_url"
         }
         // A channel named "pagerduty" has these keys.
-        if !path.contains("body"), !path.contains("headers"), ["kind", "min_severity", "ca_file"].contains(path.last) {
+        if !path.contains("body"), !path.contains("headers"),
+            ["kind", "min_severity", "ca_file", "certificate", "server_name"].contains(path.last)
+        {
             return false
         }
         return isSuspect || path.last == "url" || path.contains("body") || path.contains("command")

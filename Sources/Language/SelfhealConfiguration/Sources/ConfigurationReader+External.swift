@@ -21,13 +21,13 @@ extension ConfigurationReader {
         }
         let url = self.serverURL("vault", &reader, credentials: ways.first?.key.span)
         let login = self.login(&reader)
-        let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
+        let tls = self.clientTLS(&reader)
         let namespace = reader.text("namespace").flatMap(self.apiPath)
         let caching = self.caching(&reader)
         guard let url, let login else {
             return nil
         }
-        return VaultSettings(url: url, login: login, authorities: authorities, namespace: namespace, caching: caching)
+        return VaultSettings(url: url, login: login, tls: tls, namespace: namespace, caching: caching)
     }
 
     private func login(_ reader: inout MappingReader) -> VaultSettings.Login? {
@@ -57,7 +57,7 @@ extension ConfigurationReader {
         let settings = ConsulSettings(
             url: url ?? "",
             token: token.flatMap { self.secretSource($0, "a token") },
-            authorities: reader.text("ca_file").map { self.directories.resolve($0) },
+            tls: self.clientTLS(&reader),
             datacenter: reader.text("datacenter").flatMap { self.name($0, "datacenter") }?.value,
             caching: self.caching(&reader)
         )

@@ -3,7 +3,7 @@
 
 import KeyTables
 package import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// The settings under `vault`.
 package struct VaultSettings: Hashable, Sendable {
@@ -16,7 +16,7 @@ package struct VaultSettings: Hashable, Sendable {
     /// The address of the server, without a slash at its end.
     package var url: String
     package var login: Login
-    package var authorities: String?
+    package var tls = TLSOptions()
     package var namespace: String?
     package var caching = CacheSettings()
 }
@@ -24,12 +24,12 @@ package struct VaultSettings: Hashable, Sendable {
 extension KeyTable {
     static let vaultServer = KeyTable(
         "vault_server",
+        including: [.clientTLS],
         [
             Key("url", .text, required: true, "The address of Vault, such as https://vault.example.com:8200."),
             Key("token", .text, "A Vault token: ${NAME} or ${file:PATH}. It is read for each request."),
             Key("approle", .table(.vaultAppRole), "Logs in with a role id and a secret id."),
             Key("kubernetes", .table(.vaultKubernetes), "Logs in with the token of a service account."),
-            .caFile,
             Key("namespace", .text, "The Vault namespace."),
         ] + CacheSettings.keys,
         rules: [.exactlyOne(of: ["token", "approle", "kubernetes"])]

@@ -92,7 +92,7 @@ extension SelfhealConfiguration {
         )
         (registration.clientSecret, registration.scopes) = (oidc.clientSecret, oidc.scopes)
         registration.groupsClaim = oidc.groupRoles.isEmpty ? nil : oidc.groupsClaim
-        registration.authorities = oidc.authorities
+        registration.tls = oidc.tls
         return registration
     }
 }

@@ -3,6 +3,7 @@
 
 import CurlTransfer
 import Logging
+import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
@@ -24,7 +25,8 @@ extension Daemon {
             last = .now
             let client = transfer ?? CurlTransfer()
             transfer = client
-            let failure = await Self.ping(url, over: client)
+            let tls = configuration.inventory.endpoint(for: url.reveal())?.tls ?? TLSOptions()
+            let failure = await Self.ping(url, tls: tls, over: client)
             if failure != knownFailure, !Task.isCancelled {
                 let text = failure.map { "the request of 'watch.heartbeat_url' failed: \($0)" }
                 self.log(text == nil ? .info : .error, "heartbeat", text ?? "'watch.heartbeat_url' answers again")
@@ -35,8 +37,8 @@ extension Daemon {
     }
 
     /// Returns the failure, without any part of the URL.
-    private static func ping(_ url: Secret<String>, over transfer: CurlTransfer) async -> String? {
-        var request = HTTPRequest(url: url.reveal(), responseLimit: 4_096, proxy: .environment)
+    private static func ping(_ url: Secret<String>, tls: TLSOptions, over transfer: CurlTransfer) async -> String? {
+        var request = HTTPRequest(url: url.reveal(), responseLimit: 4_096, tls: tls, proxy: .environment)
         request.truncatesResponse = true
         do {
             let status = try await transfer.perform(request).status

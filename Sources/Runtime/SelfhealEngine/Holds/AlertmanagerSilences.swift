@@ -93,6 +93,7 @@ struct AlertmanagerSilences {
             body: body?.bytes,
             timeout: Self.timeout,
             responseLimit: Self.responseLimit,
+            tls: self.settings.tls,
             proxy: .environment
         )
         let response: HTTPResponse

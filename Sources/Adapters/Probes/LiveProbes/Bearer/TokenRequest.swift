@@ -15,6 +15,7 @@ struct TokenRequest: Hashable, Sendable {
     let source: RunPlan.KafkaAccess.TokenSource
     let client: String
     let secret: Secret<String>?
+    var tls: TLSOptions?
 
     func send() async throws(KafkaTokenFailure) -> IssuedToken {
         let (text, origin) =
@@ -44,7 +45,7 @@ struct TokenRequest: Hashable, Sendable {
             body: Array(form.utf8),
             timeout: Self.timeLimit,
             responseLimit: IssuedToken.sizeLimit,
-            trustedAuthorities: authorities
+            tls: self.tls ?? TLSOptions(authorities: authorities)
         )
         // The request is shared by all runners of the process, so it cannot use the client of one of them.
         let transfer = CurlTransfer()

@@ -62,7 +62,8 @@ extension LiveProbeRunner {
             authorities: encryption?.authorities ?? self.trustedAuthorities,
             identity: encryption?.certificate.map {
                 TLSConnection.Identity(certificate: $0, key: encryption?.key ?? $0)
-            }
+            },
+            serverName: encryption?.serverName
         )
         let requiresTLS = call["tls"].map { $0 == "required" } ?? (encryption != nil)
         let probe = RMIProbe(call: call, dialer: dialer, login: login, requiresTLS: requiresTLS, deadline: deadline)

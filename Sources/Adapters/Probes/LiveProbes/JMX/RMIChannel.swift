@@ -35,6 +35,7 @@ struct RMIDialer {
     let prober: SocketProber
     let authorities: String?
     let identity: TLSConnection.Identity?
+    var serverName: String?
 
     func open(
         _ port: UInt16,
@@ -46,6 +47,7 @@ struct RMIDialer {
             let handshake = TLSHandshake(
                 address: self.host,
                 port: port,
+                name: self.serverName,
                 timeout: deadline - .now,
                 trustedAuthorities: self.authorities
             )

@@ -7,18 +7,55 @@ import RunPlan
 import RunVocabulary
 import SecretSources
 
-/// HTTP probes through libcurl, for TLS, credentials and proxies.
+/// HTTP probes.
+///
+/// A plain GET runs on the probe loop, and all others use libcurl. `HTTPClientParityTests` holds both to the same results.
 extension LiveProbeRunner {
     /// The statuses with which a proxy reports its own failure to forward a plain HTTP request.
     private static let proxyStatuses: Set<Int> = [407, 502, 503, 504]
 
-    /// Sends an HTTPS probe.
+    func askHTTP(
+        url: String?,
+        port: String?,
+        path: String,
+        of node: Node?,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
+        if let url {
+            return await self.get(url, in: inventory, timeout)
+        }
+        guard let node, let port, let number = node.port(named: port).flatMap({ UInt16(exactly: $0) }) else {
+            return ["problem": .string("the node has no port '\(port ?? "")'")]
+        }
+        guard path.hasPrefix("/") else {
+            return ["problem": .string("the path must start with '/'")]
+        }
+        return await self.get(inventory.url(of: node, port: number, path: path), in: inventory, timeout)
+    }
+
+    private func get(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
+        guard url.hasPrefix("https://") || url.hasPrefix("http://") else {
+            // Do not quote the URL, because it may contain a password.
+            return ["problem": .string("the URL must begin with 'http://' or 'https://'")]
+        }
+        // Only libcurl resolves dot segments and encodes characters outside ASCII.
+        guard let parts = WebURL(url), !parts.isEncrypted, !parts.hasUserInfo, inventory.endpoint(for: url) == nil,
+            !parts.target.utf8.contains("/.".utf8), parts.target.utf8.allSatisfy({ $0 < 0x80 })
+        else {
+            return await self.getWithLibcurl(url, in: inventory, timeout)
+        }
+        return await self.getOnProbeLoop(parts, timeout)
+    }
+
+    /// Sends a probe through libcurl.
     ///
-    /// The certificate must be trusted, because an unverified server's answer proves nothing.
-    func askHTTPS(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
+    /// A certificate must be trusted, because an unverified server's answer proves nothing.
+    private func getWithLibcurl(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact]
+    {
         var request = HTTPRequest(url: url, responseLimit: self.outputLimit + 1)
         request.truncatesResponse = true
-        return await self.send(request, in: inventory, timeout) { response in
+        return await self.send(request, in: inventory, timeout, anyReplyCounts: true) { response in
             var facts = self.facts(ofBody: response.body, isTruncated: false)
             facts["status"] = .int(Int64(response.status))
             facts["problem"] = .string("")
@@ -28,10 +65,13 @@ extension LiveProbeRunner {
     }
 
     /// Sends a request with the settings of its endpoint; `read` makes facts of the server's response.
+    ///
+    /// With `anyReplyCounts`, a server that ends its response early has answered.
     func send(
         _ request: HTTPRequest,
         in inventory: Inventory,
         _ timeout: Milliseconds,
+        anyReplyCounts: Bool = false,
         read: (HTTPResponse) -> [String: Fact]
     ) async -> [String: Fact] {
         guard let transfer = self.transfer else {
@@ -46,12 +86,12 @@ extension LiveProbeRunner {
         }
         request.timeout = timeout.duration
         request.connectTimeout = timeout.duration
-        request.trustedAuthorities = request.trustedAuthorities ?? self.trustedAuthorities
+        request.tls.authorities = request.tls.authorities ?? self.trustedAuthorities
         let deadline = ContinuousClock.now + timeout.duration
         let url = WebURL(request.url)
         var facts: [String: Fact]
         do throws(TransferError) {
-            let response = try await transfer.perform(request)
+            let response = try await transfer.performWithLogin(request)
             if request.proxy != .direct, url?.isEncrypted != true, Self.proxyStatuses.contains(response.status) {
                 return ["problem": .string("status \(response.status) for \(request.origin) may come from the proxy")]
             }
@@ -68,6 +108,8 @@ extension LiveProbeRunner {
                 case .refused: ["answered": .bool(false), "problem": .string("connection refused")]
                 case .malformedReply: ["answered": .bool(true), "problem": .string("not HTTP: \(error.message)")]
                 case .tooLarge: ["answered": .bool(true), "problem": .string(error.message)]
+                case .connectionLost where anyReplyCounts && error.isResponseBroken && request.proxy == .direct:
+                    ["answered": .bool(true), "problem": .string("not HTTP: \(error.message)")]
                 default: ["problem": .string(error.message)]
                 }
         }
