@@ -133,18 +133,9 @@ final class S3Credentials: Sendable {
             accessKey: Secret(accessKey),
             secretKey: Secret(secretKey),
             sessionToken: Secret(sessionToken),
-            expiry: response.element("Expiration").flatMap { Self.instant($0) }
+            expiry: response.element("Expiration").flatMap { WrittenTime($0) }.map {
+                Instant(milliseconds: $0.span.lowerBound)
+            }
         )
-    }
-
-    /// Reads a time in UTC such as `2026-11-21T03:14:15Z`.
-    private static func instant(_ text: String) -> Instant? {
-        let numbers: [Int] = text.split { !$0.isNumber }.prefix(6).compactMap { Int($0.prefix(4)) }
-        guard numbers.count == 6, (1...12).contains(numbers[1]) else {
-            return nil
-        }
-        let day = CivilTime.day(CivilTime.Date(year: Int64(numbers[0]), month: numbers[1], day: numbers[2]))
-        let second: Int = numbers[3] * 3_600 + numbers[4] * 60 + numbers[5]
-        return Instant(milliseconds: (day * CivilTime.secondsPerDay + Int64(second)) * 1_000)
     }
 }
