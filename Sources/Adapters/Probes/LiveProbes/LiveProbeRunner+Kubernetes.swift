@@ -45,7 +45,7 @@ extension LiveProbeRunner {
             facts = facts.filter { ["answered", "latency"].contains($0.key) }
             facts["problem"] = .string(problem)
         }
-        if facts["reason"] == .string("NotFound"), let name = asked.pod,
+        if facts["reason"] == .string("NotFound") || facts["reason"] == .string("Terminating"), let name = asked.pod,
             let pod = PodName(namespace: asked.namespace, name: name),
             await self.isScaledDown(pod, login, in: inventory, by: deadline)
         {
