@@ -59,6 +59,22 @@ import Testing
         #expect(diagnostics.contains { "\($0.message) \($0.help ?? "")".contains(words) }, "\(diagnostics)")
     }
 
+    @Test func `a channel whose secret Vault refuses keeps the reason`() {
+        var sources = ConfigurationSources(environment: [:], settings: [])
+        sources.readExternal = { _, _ in .failure(.init(reason: "it is not a KV engine")) }
+        let channel = "notifications: { channels: { oncall: { kind: webhook, url: '${vault:database/a#url}' } } }"
+        let file = SourceFile(path: "selfheal.yaml", text: "cluster: {}\n\(Self.vault)\(channel)")
+        let loaded = SelfhealConfiguration.load(
+            .parse(file, features: .configuration),
+            from: sources,
+            baseDirectory: ".",
+            leavingOutIncompleteChannels: true
+        )
+        #expect(
+            loaded.incomplete.map(\.reasons) == [["'${vault:database/a#url}' cannot be read: it is not a KV engine"]]
+        )
+    }
+
     @Test func `a value from Vault is hidden under any key, also in an error`() throws {
         let loaded = self.load(Self.vault + "monitoring: { interval: '${vault:a#b}' }")
         #expect(loaded.diagnostics.hasErrors && !"\(loaded.diagnostics)".contains("sesame"))

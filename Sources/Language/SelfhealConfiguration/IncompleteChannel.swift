@@ -10,6 +10,8 @@ package struct IncompleteChannel: Hashable, Sendable {
     /// The unvalidated kind from the file, such as `smtp` or `webhook`.
     package var kind: String
     package var missing: [String]
+    /// Why secret files, Vault or Consul could not be read; an unset variable needs no reason.
+    package var reasons: [String] = []
 }
 
 extension YAMLNode {
@@ -50,11 +52,12 @@ extension YAMLNode {
                 continue
             }
             let kind = pair.value["kind"]?.scalar?.text ?? pair.key.text
-            incomplete.append(IncompleteChannel(name: pair.key.text, kind: kind, missing: missing))
             let isMissing = { (diagnostic: Diagnostic) in
                 [501, 567].contains(diagnostic.code.number)
                     && spans.contains { $0.contains(diagnostic.span) }
             }
+            let reasons = expansion.diagnostics.filter { isMissing($0) && $0.code.number == 567 }.map(\.message)
+            incomplete.append(IncompleteChannel(name: pair.key.text, kind: kind, missing: missing, reasons: reasons))
             expansion.diagnostics.removeAll(where: isMissing)
         }
         self.kind = .mapping(kept)

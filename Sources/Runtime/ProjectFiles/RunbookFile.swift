@@ -149,9 +149,14 @@ package struct RunbookFile {
     private static func summary(_ loaded: LoadedConfiguration) -> String {
         let nodes = loaded.configuration.map { ", \($0.spanningInventory.nodes.count.counted("node"))" } ?? ""
         let environment = loaded.environment.map { " for the environment '\($0)'" } ?? ""
-        let names = loaded.incomplete.map { "\($0.name) (\($0.missing.joined(separator: ", ")))" }
-            .joined(separator: ", ")
-        let channels = names.isEmpty ? "" : ", channels with unset environment variables: \(names)"
+        let unset = loaded.incomplete.filter(\.reasons.isEmpty).map {
+            "\($0.name) (\($0.missing.joined(separator: ", ")))"
+        }
+        let unread = loaded.incomplete.filter { !$0.reasons.isEmpty }
+            .map { "\($0.name) (\($0.reasons.joined(separator: "; ")))" }
+        let channels =
+            (unset.isEmpty ? "" : ", channels with unset environment variables: \(unset.joined(separator: ", "))")
+            + (unread.isEmpty ? "" : ", channels with unreadable secrets: \(unread.joined(separator: ", "))")
         let assumed =
             nodes.isEmpty || loaded.assumedNodes == 0 ? "" : " (\(loaded.assumedNodes) assumed for 'discover')"
         return "a configuration\(environment)\(nodes)\(assumed)\(channels), "
