@@ -73,6 +73,9 @@ cases:
       - row: another server is a primary
         answers: [{ redis: main, on: redis2, role: primary, from: 1s }]
         expect: { notices: ["redis2: primary"] }
+      - row: Sentinel manages the servers
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, sentinels: 3, from: 1s }]
+        expect: { notices: [Sentinel manages these servers] }
       - row: a replica is unreachable
         timeline: [{ at: 2s, cut: redis2 }]
         expect: { reason: every other server must be a replica }

@@ -70,6 +70,16 @@ steps:
       - id: look
         title: Read the state of the other servers
         probe: { targets: replicas, redis: *login }
+      - id: no_sentinel
+        title: Sentinel does not manage these servers
+        if: steps.look.results.exists(r, r.sentinels > 0)
+        then:
+          - finish:
+              outcome: escalated
+              message: >-
+                No replica was promoted: Sentinel manages these servers, and would promote another one or undo the change.
+                Use 'SENTINEL FAILOVER'.
+        if_unknown: continue               # the next step reports a server that does not answer
       - title: Every other server is a replica   # a silent one may be a primary, or have the most data
         ensure: steps.look.results.all(r, r.role == 'replica' && !r.loading)
         else: &not_all_replicas

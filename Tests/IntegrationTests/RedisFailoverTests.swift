@@ -107,6 +107,25 @@ struct RedisFailoverTests {
         #expect(roles.count { $0.hasPrefix("master") } == 1, "\(roles)")
     }
 
+    @Test func `no replica is promoted where Sentinel manages the servers`() async throws {
+        let site = try await Site(password: nil)
+        defer { site.host.stop() }
+        try await site.start()
+        let port = try ClosedPort()
+        // One Sentinel never reaches a quorum of two, so the roles stay as they are.
+        let lines = "bind 127.0.0.1\nport \(port.port)\nsentinel monitor main 127.0.0.1 \(site.ports[0].port) 2\n"
+        let file = try Selfheal.write(lines, "sentinel.conf", in: site.host.directory)
+        let sentinel = try Running([file, "--sentinel"], program: "/usr/bin/redis-server")
+        defer { sentinel.signal(SIGKILL) }
+        try await site.wait(for: 2, toSay: "pubsub_channels:1")
+        try site.host.control("stop", "redis1")
+        let run = try await site.failOver().end()
+        #expect(run.status == 1 && site.host.notices.contains("Sentinel manages these servers"), "\(run)")
+        for replica in [2, 3] {
+            #expect(try await site.send(replica, "ROLE").hasPrefix("slave"))
+        }
+    }
+
     @Test func `no replica is promoted beside a primary`() async throws {
         let site = try await Site(password: nil)
         defer { site.host.stop() }

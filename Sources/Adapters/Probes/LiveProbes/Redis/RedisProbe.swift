@@ -9,11 +9,13 @@ import RunVocabulary
 enum RedisProbe {
     /// The most bytes that are read from a server; the reply to `INFO` has about 5 KiB.
     static let replyLimit = 256 << 10
+    /// The channel to which each Sentinel subscribes on the servers that it manages.
+    private static let sentinelChannel = "__sentinel__:hello"
 
-    /// Sends `AUTH`, `INFO` and `QUIT` at once, and reads until the server closes the connection.
+    /// Sends all commands at once, and reads until the server closes the connection.
     static func probe(_ server: ProbedServer) async -> [String: Fact] {
         let (user, password) = (server.call["user"], server.secrets["password"]?.reveal())
-        var commands = [["INFO"], ["QUIT"]]
+        var commands = [["INFO"], ["PUBSUB", "NUMSUB", self.sentinelChannel], ["QUIT"]]
         let authenticates = user != nil || password != nil
         if authenticates {
             commands.insert(["AUTH"] + (user.map { [$0] } ?? []) + [password ?? ""], at: 0)
@@ -52,7 +54,10 @@ enum RedisProbe {
             reply = RedisProtocol.takeReply(from: &bytes)
         }
         switch reply {
-        case .text(let info): return RedisInfo(info).facts
+        case .text(let info):
+            var facts = RedisInfo(info).facts
+            facts["sentinels"] = RedisProtocol.subscribers(of: self.sentinelChannel, in: bytes).map { .int($0) }
+            return facts
         case .error(let message) where message.hasPrefix("NOAUTH"):
             return ["problem": .string("the server requires authentication; give the probe a 'password'")]
         case .error(let message): return ["problem": .string("the server refused INFO: \(MetricText.cut(message))")]

@@ -19,6 +19,16 @@ enum RedisProtocol {
         Array("*\(words.count)\r\n".utf8) + words.flatMap { "$\($0.utf8.count)\r\n\($0)\r\n".utf8 }
     }
 
+    /// Reads the reply to `PUBSUB NUMSUB` for one channel; returns `nil` for any other reply.
+    static func subscribers(of channel: String, in bytes: ArraySlice<UInt8>) -> Int64? {
+        let start = Array("*2\r\n$\(channel.utf8.count)\r\n\(channel)\r\n:".utf8)
+        let rest = bytes.dropFirst(start.count)
+        guard bytes.starts(with: start), let end = rest.firstRange(of: self.lineEnd) else {
+            return nil
+        }
+        return Int64(String(decoding: rest[..<end.lowerBound], as: UTF8.self))
+    }
+
     /// Removes the first reply from `bytes`.
     static func takeReply(from bytes: inout ArraySlice<UInt8>) -> Reply {
         guard let type = bytes.first else {
