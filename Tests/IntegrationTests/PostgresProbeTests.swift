@@ -51,6 +51,11 @@ import Testing
         try replica.execute("select pg_promote()")
         let promoted = try await site.waitUntil("db2", has: "role", "primary")
         #expect(promoted["lag_bytes"] == nil && promoted["replicas"] == "0", "\(promoted)")
+
+        try replica.execute("alter function pg_current_wal_lsn() rename to hidden_lsn")
+        let limited = try await site.monitor("db2")
+        #expect(limited["health"] == "up" && limited["role"] == "primary" && limited["offset"] == nil, "\(limited)")
+        #expect(limited["problem"]?.contains("pg_current_wal_lsn") == true, "\(limited)")
     }
 
     private func checkLogins(_ site: ProbedDatabase) async throws {

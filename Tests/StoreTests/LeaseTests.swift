@@ -19,7 +19,11 @@ import Testing
         var table: LeaseTable { LeaseTable(self.database, timeout: .seconds(180)) }
 
         init() async throws {
-            self.database = try #require(try await StorePlace(.pgbouncer).database)
+            try await self.init(#require(try await StorePlace(.pgbouncer).database))
+        }
+
+        init(_ database: PostgresDatabase) async throws {
+            self.database = database
             try await PostgresSchema.prepare(self.database)
         }
 
@@ -92,12 +96,29 @@ import Testing
     func `after a promotion the term jumps, and a possible loss stays marked`(wasSynchronous: Bool) async throws {
         let site = try await Site()
         let old = try #require(try await site.seize("a"))
-        let sql = "UPDATE selfheal_lease SET timeline = timeline - 1, is_synchronous = $1::boolean"
+        let sql = "UPDATE selfheal_lease SET timeline = timeline + 1, is_synchronous = $1::boolean"
         try await site.database.query(sql, ["\(wasSynchronous)"])
         let promoted = try #require(try await site.seize("b"))
         #expect(promoted.term >= old.term + 1_000_000)
         #expect(promoted.mayHaveLostCommits == !wasSynchronous)
         #expect(try await site.seize("c")?.mayHaveLostCommits == !wasSynchronous)
+    }
+
+    @Test func `without the WAL functions, another server still fences the holder, but no loss is marked`() async throws
+    {
+        let database = try #require(try await StorePlace(.postgres).database)
+        #expect(try await PostgresTimeline.refusal(by: database) == nil)
+        try await database.query("ALTER FUNCTION pg_catalog.pg_current_wal_lsn() RENAME TO hidden_lsn")
+        #expect(try await PostgresTimeline.refusal(by: database) != nil)
+        let site = try await Site(database)
+        let old = try #require(try await site.seize("a"))
+        let write = "SELECT * FROM selfheal_write(\(old.term), '[]')"
+        #expect(try await database.query(write).isEmpty)
+        try await database.query("UPDATE selfheal_lease SET timeline = timeline + 1, is_synchronous = false")
+        let refusal = await #expect(throws: StoreError.self) { try await database.query(write) }
+        #expect(refusal?.code == .rejected(sqlState: "SH001"))
+        let next = try #require(try await site.seize("b"))
+        #expect(next.term >= old.term + 1_000_000 && !next.mayHaveLostCommits)
     }
 
     /// Each character is one check at an interval of 10 seconds, and `x` means that there was no leader.

@@ -27,6 +27,8 @@ package struct StoreFacts: Hashable, Sendable {
     package var leader: String?
     /// Further problems, each with its fix.
     package var problems: [String] = []
+    /// The reason that the database refuses the WAL functions, if it does.
+    package var walRefusal: String?
 
     package init(directory: String, state: State, engine: Int32? = nil, freeBytes: Int64? = nil, freeze: String? = nil)
     {
@@ -81,6 +83,13 @@ package struct StoreFinding: Hashable, Sendable {
             }
         }
         self.findings += facts.problems.map { Finding("store", .wrong, message: $0) }
+        if let refusal = facts.walRefusal {
+            let detail =
+                "the database refuses the WAL functions (\(refusal)), so Selfheal will not freeze after a promotion "
+                + "that loses commits"
+            let remedy = "replicate synchronously, as Aurora does within a region, or allow pg_current_wal_lsn()"
+            self.findings.append(Finding("store", .note, detail, remedy: remedy))
+        }
         if let freeze = facts.freeze {
             let detail = "\(freeze); commands that change anything are refused"
             self.findings.append(Finding("store", .note, detail, remedy: "run 'selfheal unfreeze' to lift the freeze"))

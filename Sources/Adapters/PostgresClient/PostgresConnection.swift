@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CLibpq
 import Dispatch
 package import RunVocabulary
 
@@ -53,6 +54,9 @@ package final class PostgresConnection: Sendable {
 
     /// The text of each column by name; null columns are left out.
     package typealias Row = [String: String]
+
+    /// Whether the loaded libpq has ``pipeline(_:by:)``, which came with version 14.
+    package static var hasPipelines: Bool { PQlibVersion() >= 140_000 }
 
     private let queue = DispatchQueue(label: "selfheal.postgres")
     private let session = PostgresSession()

@@ -3,6 +3,9 @@
 
 /// A failure to connect to PostgreSQL or to run a statement.
 package struct PostgresError: Error, Hashable, Sendable {
+    /// The SQLSTATEs with which a server refuses a function that it lacks, forbids or has turned off.
+    package static let refusedFunctionStates: Set<String> = ["55000", "42501", "0A000", "42883"]
+
     /// One line, which never contains the password.
     package let message: String
     /// The SQLSTATE, such as `28P01`, if the server rejected the login or the statement.

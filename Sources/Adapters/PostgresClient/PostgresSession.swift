@@ -104,13 +104,13 @@ final class WaitLimit: Sendable {
         _ statements: [(String, [String?])],
         _ limit: WaitLimit
     ) throws(PostgresError) -> [[PostgresConnection.Row]] {
-        guard unsafe PQenterPipelineMode(self.handle) == 1 else {
+        guard unsafe clibpq_enter_pipeline_mode(self.handle) == 1 else {
             throw .closed
         }
         for (statement, parameters) in statements {
             try self.send(statement, parameters)
         }
-        guard unsafe PQpipelineSync(self.handle) == 1 else {
+        guard unsafe clibpq_pipeline_sync(self.handle) == 1 else {
             throw self.lastError
         }
         try self.flush(limit)
@@ -133,7 +133,7 @@ final class WaitLimit: Sendable {
             throw .unconfirmedCommit
         }
         // Leaving pipeline mode fails unless the commit's result has arrived.
-        guard results.count == statements.count, unsafe PQexitPipelineMode(self.handle) == 1 else {
+        guard results.count == statements.count, unsafe clibpq_exit_pipeline_mode(self.handle) == 1 else {
             throw self.lastError
         }
         return results

@@ -141,7 +141,8 @@ package struct LeaseTable: Sendable {
 
     /// Takes the lease and starts a new term, unless the lease has changed since `state`.
     ///
-    /// A promoted database may have lost terms, so the term then jumps beyond all that it can have issued.
+    /// A promoted database may have lost terms, so the term then jumps beyond all that it can have issued. Without
+    /// the WAL functions a promotion looks like a restart, so no loss is recorded.
     func acquire(
         after state: LeaseState,
         as identity: InstanceIdentity,
@@ -149,8 +150,9 @@ package struct LeaseTable: Sendable {
     ) async throws(StoreError) -> LeaseGrant? {
         let sql = """
             WITH old AS (
-                SELECT coalesce(timeline <> \(PostgresSchema.timeline), false) AS is_promoted FROM selfheal_lease
-                WHERE revision = $1::bigint FOR UPDATE
+                SELECT coalesce(timeline <> \(PostgresTimeline.current), false) AS is_promoted,
+                    coalesce(timeline > 0 AND \(PostgresTimeline.current) > 0, false) AS is_certain
+                FROM selfheal_lease WHERE revision = $1::bigint FOR UPDATE
             ), raised AS (
                 UPDATE selfheal_store SET term = CASE WHEN is_promoted
                     THEN greatest(term + 1000000, (extract(epoch FROM now()) * 1000)::bigint) ELSE term + 1 END
@@ -158,8 +160,8 @@ package struct LeaseTable: Sendable {
             )
             UPDATE selfheal_lease SET holder = $2, token = $3, place = $4, duration_ms = $5::bigint,
                 revision = revision + 1, renewed_at = clock_timestamp(), step_down = false,
-                lost_commits = lost_commits OR (is_promoted AND NOT is_synchronous),
-                timeline = \(PostgresSchema.timeline), is_synchronous = \(Self.isSynchronous),
+                lost_commits = lost_commits OR (is_promoted AND is_certain AND NOT is_synchronous),
+                timeline = \(PostgresTimeline.current), is_synchronous = \(Self.isSynchronous),
                 is_takeover = $6::boolean AND (is_takeover OR holder IS DISTINCT FROM $2),
                 confirmed = CASE WHEN $6::boolean THEN $2 END
             FROM old, raised RETURNING term, lost_commits, is_takeover
@@ -186,7 +188,7 @@ package struct LeaseTable: Sendable {
         let sql = """
             UPDATE selfheal_lease
             SET revision = revision + 1, renewed_at = clock_timestamp(), is_synchronous = \(Self.isSynchronous)
-            WHERE token = $1 AND timeline = \(PostgresSchema.timeline) RETURNING revision
+            WHERE token = $1 AND timeline = \(PostgresTimeline.current) RETURNING revision
             """
         let renewal: Statement = (sql, [identity.token])
         let statements = [renewal] + (isDaemon ? Self.heartbeat(identity, digests, duration) : []) + Self.reads

@@ -35,6 +35,12 @@ package final class PostgresDatabase: Sendable {
                     + "or use --server"
             )
         }
+        guard PostgresConnection.hasPipelines else {
+            throw StoreError(
+                .cannotOpen,
+                "'store.postgres' needs libpq 14 or later; on RHEL 9, install libpq5 from PostgreSQL's own repository"
+            )
+        }
         do {
             self.finder = PrimaryFinder(try PostgresURL(url))
         } catch {

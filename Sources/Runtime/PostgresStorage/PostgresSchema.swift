@@ -12,11 +12,8 @@ package enum PostgresSchema {
     static let changedState = "SH002"
     static let migratedState = "SH003"
 
-    /// The expression for the number that PostgreSQL raises at each promotion.
-    package static let timeline = "('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::bigint"
-
     /// The key of the advisory lock that serializes migrations: the letters `SHRB`.
-    private static let lockKey = 0x5348_5242
+    static let lockKey = 0x5348_5242
     /// The time limit of the first query, which decides how long a command waits for a silent server.
     private static let contactTimeout = Duration.seconds(15)
 
@@ -29,7 +26,7 @@ package enum PostgresSchema {
     package static func prepare(_ database: PostgresDatabase) async throws(StoreError) {
         let found = try await self.inspect(database)
         guard found.version < self.version else {
-            return
+            return try await PostgresTimeline.prepare(database)
         }
         let encoding = try await database.query("SHOW server_encoding").first?.text("server_encoding") ?? ""
         guard encoding == "UTF8" else {
@@ -60,6 +57,7 @@ package enum PostgresSchema {
         }
         try await database.transaction((start + steps).map { ($0, []) })
         _ = try await self.inspect(database)
+        try await PostgresTimeline.prepare(database)
     }
 
     /// Returns the schema version, which is 0 without a store, and the term; refuses a newer or migrated store.

@@ -7,7 +7,7 @@
 /// refusals without another round trip, and keeps its query plans even behind a pooler. ``WriteEncoding`` builds the
 /// argument.
 enum WriteFunctions {
-    static let sql = runs + alerts + outbox + group
+    static let sql = runs + alerts + outbox + group(timeline: PostgresTimeline.fromWAL)
 
     private static let runs = """
         CREATE FUNCTION selfheal_append(w jsonb) RETURNS text LANGUAGE plpgsql AS $$
@@ -161,8 +161,9 @@ enum WriteFunctions {
     /// Plans are kept for long, so they must not depend on the size that a table had at first.
     ///
     /// The result has a row for each write that was refused or has an answer.
-    private static let group = """
-        CREATE FUNCTION selfheal_write(p_term bigint, writes jsonb) RETURNS TABLE (item int, refusal text, reply jsonb)
+    static func group(timeline: String) -> String {
+        """
+        CREATE OR REPLACE FUNCTION selfheal_write(p_term bigint, writes jsonb) RETURNS TABLE (item int, refusal text, reply jsonb)
         LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
         DECLARE w jsonb; stored bigint;
         BEGIN
@@ -171,7 +172,7 @@ enum WriteFunctions {
                 RAISE 'another engine has taken it over: its term is %, and this engine has term %', stored, p_term
                 USING ERRCODE = '\(PostgresSchema.fencedState)';
             END IF;
-            IF (SELECT timeline FROM selfheal_lease WHERE "only") <> \(PostgresSchema.timeline) THEN
+            IF (SELECT timeline FROM selfheal_lease WHERE "only") <> \(timeline) THEN
                 RAISE 'the database was promoted after this engine took its lease'
                 USING ERRCODE = '\(PostgresSchema.fencedState)';
             END IF;
@@ -227,4 +228,5 @@ enum WriteFunctions {
         END $$;
 
         """
+    }
 }

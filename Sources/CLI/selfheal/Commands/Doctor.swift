@@ -225,5 +225,6 @@ extension StoreFacts {
             freeze: freeze
         )
         (self.database, self.leader, self.problems) = (store.database, store.leader, store.problems)
+        self.walRefusal = store.walRefusal
     }
 }

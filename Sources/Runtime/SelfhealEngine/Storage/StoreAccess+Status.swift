@@ -16,6 +16,8 @@ package struct StoreInspection: Sendable {
     package var leader: String?
     /// Messages that each include their fix.
     package var problems: [String] = []
+    /// The reason that the database refuses the WAL functions, if it does.
+    package var walRefusal: String?
 }
 
 extension SelfhealConfiguration {
@@ -43,6 +45,7 @@ extension StoreAccess {
         do throws(StoreError) {
             let database = try PostgresDatabase(url: url)
             found.database = database.name
+            found.walRefusal = try? await PostgresTimeline.refusal(by: database)
             let store = try await PostgresStore.open(database, term: nil)
             found.status.state = .there(
                 schema: PostgresSchema.version,

@@ -44,6 +44,12 @@ enum PostgresProbe {
         from server, senders
         """
 
+    /// The query for a server that refuses the WAL functions, as Aurora does by default.
+    private static let queryWithoutWAL = """
+        select split_part(current_setting('server_version'), ' ', 1) as version, pg_is_in_recovery() as in_recovery,
+            case when pg_is_in_recovery() then 'replica' else 'primary' end as role
+        """
+
     static func probe(_ server: ProbedServer) async -> [String: Fact] {
         let start = ContinuousClock.now
         let deadline = start + server.timeout.duration
@@ -58,7 +64,7 @@ enum PostgresProbe {
         var facts: [String: Fact]
         do throws(PostgresError) {
             let connection = try await PostgresConnection.open(options, by: deadline)
-            facts = self.facts(in: try await connection.query(self.query, rowLimit: 1, by: deadline).first ?? [:])
+            facts = try await self.facts(from: connection, by: deadline)
         } catch {
             facts = ["problem": .string(MetricText.cut(error.message))]
             guard let code = error.sqlState else {
@@ -71,6 +77,23 @@ enum PostgresProbe {
         facts["answered"] = .bool(true)
         facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
         return facts
+    }
+
+    private static func facts(
+        from connection: PostgresConnection,
+        by deadline: ContinuousClock.Instant
+    ) async throws(PostgresError) -> [String: Fact] {
+        do {
+            return self.facts(in: try await connection.query(self.query, rowLimit: 1, by: deadline).first ?? [:])
+        } catch {
+            guard let state = error.sqlState, PostgresError.refusedFunctionStates.contains(state) else {
+                throw error
+            }
+            let row = try await connection.query(self.queryWithoutWAL, rowLimit: 1, by: deadline).first ?? [:]
+            var facts = self.facts(in: row)
+            facts["problem"] = .string(MetricText.cut("the replication state is unknown: \(error.message)"))
+            return facts
+        }
     }
 
     private static func facts(in row: PostgresConnection.Row) -> [String: Fact] {
