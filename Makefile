@@ -8,9 +8,9 @@
 # make test            runs every test, including those with real servers
 # make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers, then the game day; select with MODES=, CASES= and FAULTS= (docs/kafka/game-day.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/get-started/install.md)
-# make package         builds the Debian package and the tarball in dist/; BINARY=FILE packages an existing release build
+# make package         builds the Debian package, the rpm and the tarball in dist/; BINARY=FILE packages an existing release build
 # make test-release    runs the tests of the operators' commands against the release build
-# make test-package    installs, runs, upgrades and removes the packages in a clean Debian container; needs root
+# make test-package    installs, runs, upgrades and removes the packages in a clean Debian container, and runs the program with older libraries; needs root
 # make image           builds the container image in dist/ with buildah, and runs Selfheal in it; BASE= names its base (docs/production/deploy.md)
 # make check           runs the linters and the tests except the integration tests; use it before a commit
 # make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics and embedded files
@@ -95,6 +95,7 @@ build: packages-build
 	scripts/build
 
 release: packages-build
+	packaging/link-libraries "$$($(SWIFT) build --configuration release --scratch-path .build-release --show-bin-path)"
 	$(SWIFT) build --configuration release --product selfheal --static-swift-stdlib --scratch-path .build-release
 
 # This builds only if there is no release build, because root often has no Swift toolchain.
@@ -112,6 +113,7 @@ test-release: packages-test release
 		--filter '^IntegrationTests\..*(ApprovalInput|Exec|Hold|ManualRunCommand|Operator|Steering)Tests'
 
 test-package: packages-test-package package
+	scripts/test-older-systems '$(BINARY)'
 	$(if $(filter 0,$(shell id -u)),,sudo --preserve-env=MIRROR) scripts/test-package dist
 
 image: packages-image package

@@ -378,7 +378,8 @@ let package = Package(
         executable(
             "CLI/selfheal",
             [
-                "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "CPages", "ControlAPI",
+                "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "COlderSystems", "CPages",
+                "ControlAPI",
                 "ControlService", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations",
                 "ExternalSources", "Failover", "HTTPRequests", "HealerOperator", "HostCommands", "IncidentReports",
                 "InventoryImport", "KafkaSurvey", "KeyTables",
@@ -402,6 +403,7 @@ let package = Package(
         .systemLibrary(name: "CLinux", path: "Sources/System/CLinux"),
         cTarget("System/CSupervisor"),
         cTarget("System/CPages"),
+        cTarget("System/COlderSystems"),
 
         // Benchmarks, and the C programs that they are compared with.
         executable(

@@ -18,9 +18,16 @@ extension EasyHandle {
     }
 
     /// Installs a callback that runs once the connection is established, before each request is sent.
+    ///
+    /// Before 7.80, libcurl has no such callback, so a cancelled request always may have arrived.
     func installPreRequestCallback() {
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
-        unsafe self.check(clibcurl_set_prereq_callback(self.pointer, beforeSending))
+        let result = unsafe clibcurl_set_prereq_callback(self.pointer, beforeSending)
+        guard result != CURLE_UNKNOWN_OPTION else {
+            self.assumesSending = true
+            return self.check(self.beginSending() ? CURLE_OK : CURLE_ABORTED_BY_CALLBACK)
+        }
+        self.check(result)
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_PREREQDATA, context))
     }
 

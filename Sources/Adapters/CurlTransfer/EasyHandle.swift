@@ -21,6 +21,9 @@ internal import CLibcurl
     /// Checked before anything is sent: an ignored option could be the one that demands encryption.
     private var setup = CURLE_OK
 
+    /// Whether the request counts as sent from the start, because this libcurl does not announce it.
+    var assumesSending = false
+
     private(set) var transfer: Transfer?
     var received = Reception()
     /// The part of a mail that has not been passed to libcurl yet.
@@ -82,6 +85,7 @@ internal import CLibcurl
         self.lists = []
         unsafe self.errorText[0] = 0
         self.setup = CURLE_OK
+        self.assumesSending = false
         self.transfer = nil
         self.received = Reception()
         self.unsent = []
@@ -89,10 +93,10 @@ internal import CLibcurl
 
     private func prepareAny(_ transfer: Transfer) {
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_ERRORBUFFER, self.errorText))
-        self.set(CURLOPT_PROTOCOLS_STR, "http,https,smtp,smtps")
+        unsafe self.check(clibcurl_limit_protocols(self.pointer))
         self.set(CURLOPT_NOSIGNAL, 1)
-        // Otherwise releasing a transfer during name resolution would wait for the resolver.
-        self.set(CURLOPT_QUICK_EXIT, 1)
+        // Otherwise releasing a transfer during name resolution would wait for the resolver, as it does before 7.87.
+        _ = unsafe clibcurl_set_long(self.pointer, CURLOPT_QUICK_EXIT, 1)
         self.set(CURLOPT_SSLVERSION, CURL_SSLVERSION_TLSv1_2)
         self.set(CURLOPT_TIMEOUT_MS, (transfer.deadline - .now).wholeMilliseconds)
         self.prepareCallbacks()
@@ -201,6 +205,9 @@ extension EasyHandle {
         }
         let isTruncated = result == CURLE_WRITE_ERROR && self.received.truncatesBody && self.received.excess == nil
         if result == CURLE_OK || isTruncated { return .success(self.answer) }
+        if self.assumesSending, result != CURLE_SEND_ERROR, self.number(CURLINFO_REQUEST_SIZE) == 0 {
+            transfer.markUnsent()
+        }
         // We abort overdue transfers in cases where libcurl would keep waiting.
         let isOverdue = result == CURLE_ABORTED_BY_CALLBACK && transfer.isOverdue
         let failure = CurlFailure(
@@ -224,9 +231,14 @@ extension EasyHandle {
     }
 
     func setupFailure() -> TransferError {
-        TransferError(
+        let reason =
+            self.setup == CURLE_UNKNOWN_OPTION
+            ? "version \(CurlTransfer.libraryVersion?.version ?? "unknown") is too old; Selfheal needs 7.76, and 7.77 "
+                + "for a certificate authority that is not given as a file"
+            : unsafe String(cString: curl_easy_strerror(self.setup))
+        return TransferError(
             .other,
-            "libcurl cannot prepare the transfer: \(unsafe String(cString: curl_easy_strerror(self.setup)))",
+            "libcurl cannot prepare the transfer: \(reason)",
             host: self.transfer?.target.origin ?? ""
         )
     }

@@ -90,6 +90,11 @@ final class Transfer: Sendable {
         }
     }
 
+    /// Records that a finished transfer has sent nothing, although ``beginSending()`` was called.
+    func markUnsent() {
+        self.state.withLock { $0.isSent = false }
+    }
+
     func settle(_ outcome: Outcome) {
         self.settle { _ in outcome }
     }

@@ -93,6 +93,9 @@ extension TransferError {
         case CURLE_URL_MALFORMAT:
             code = .badURL
             message = "the URL for \(origin) cannot be used (\(words))"
+        case CURLE_UNSUPPORTED_PROTOCOL where words.lowercased().firstRange(of: "protocol \"smtp") != nil:
+            code = .other
+            message = "this libcurl was built without SMTP; on RHEL, replace libcurl-minimal with libcurl"
         case CURLE_WEIRD_SERVER_REPLY, CURLE_UNSUPPORTED_PROTOCOL, CURLE_BAD_CONTENT_ENCODING:
             code = .malformedReply
             message = "\(place) does not speak the expected protocol (\(words)); check the port"

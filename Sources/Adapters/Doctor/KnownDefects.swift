@@ -196,7 +196,8 @@ extension KnownDefect {
             what: "a query with very many aggregates corrupts memory",
             fixedIn: [],
             fixedSince: "3.50.2",
-            debian12: "3.40.1-2+deb12u2"
+            debian12: "3.40.1-2+deb12u2",
+            notAffectedReason: "the store runs only its own queries"
         ),
     ]
 

@@ -19,6 +19,14 @@ static inline CURLcode clibcurl_set_pointer(CURL *easy, CURLoption option, const
     return curl_easy_setopt(easy, option, value);
 }
 
+/// Allows only HTTP and SMTP, with or without TLS. The deprecated option is the one that every version has.
+static inline CURLcode clibcurl_limit_protocols(CURL *easy) {
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Wdeprecated-declarations"
+    return curl_easy_setopt(easy, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS | CURLPROTO_SMTP | CURLPROTO_SMTPS));
+#pragma clang diagnostic pop
+}
+
 /// Sets a copy of a text as a blob.
 static inline CURLcode clibcurl_set_blob(CURL *easy, CURLoption option, const char *text, size_t length) {
     struct curl_blob blob = {(void *)text, length, CURL_BLOB_COPY};

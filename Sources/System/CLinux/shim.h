@@ -19,7 +19,6 @@
 #include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -78,6 +77,16 @@ static inline int clinux_name_thread(const char *name) {
 /// Creates an anonymous file in memory that is closed on exec. Returns its descriptor, or -1 with errno set.
 static inline int clinux_memory_file(const char *name) {
     return (int)syscall(SYS_memfd_create, name, MFD_CLOEXEC);
+}
+
+// glibc has functions for these two system calls only from 2.36 on.
+
+static inline int clinux_pidfd_open(int pid) {
+    return (int)syscall(SYS_pidfd_open, pid, 0);
+}
+
+static inline int clinux_pidfd_send_signal(int pidfd, int signal) {
+    return (int)syscall(SYS_pidfd_send_signal, pidfd, signal, NULL, 0);
 }
 
 /// Closes every descriptor from `first` up in the child; Swift's Glibc module does not have it.

@@ -352,10 +352,11 @@ enum ConnectionOptions {
             (SSH_OPTIONS_PROCESS_CONFIG, 0),
             (SSH_OPTIONS_STRICTHOSTKEYCHECK, 1),
             (SSH_OPTIONS_PORT, CInt(host.port)),
-            (SSH_OPTIONS_RSA_MIN_SIZE, Self.minRSAKeyBits),
             (SSH_OPTIONS_FD, socket.descriptor),
         ]
-        for (option, value) in numbers {
+        // libssh 0.9 does not have this option.
+        let isNewer = unsafe ssh_version(0x000a00) != nil
+        for (option, value) in numbers + (isNewer ? [(SSH_OPTIONS_RSA_MIN_SIZE, Self.minRSAKeyBits)] : []) {
             var value = value
             guard unsafe ssh_options_set(session, option, &value) == SSH_OK else { return false }
         }

@@ -201,7 +201,7 @@ enum ChildProcess {
     }
 
     private static func hasEnded(_ child: pid_t, until end: ContinuousClock.Instant) -> Bool {
-        let handle = pidfd_open(child, 0)
+        let handle = clinux_pidfd_open(child)
         guard handle >= 0 else {
             return false
         }

@@ -43,7 +43,7 @@ struct ProcessIdentity: Hashable, Sendable {
     /// A pidfd pins the process, so the check and the signal apply to the same one.
     @discardableResult
     func send(_ signal: Int32) -> Bool {
-        let handle = pidfd_open(self.pid, 0)
+        let handle = clinux_pidfd_open(self.pid)
         guard handle >= 0 else {
             return false
         }
@@ -51,12 +51,12 @@ struct ProcessIdentity: Hashable, Sendable {
         guard self.state != .down else {
             return false
         }
-        return pidfd_send_signal(handle, signal, nil, 0) == 0
+        return clinux_pidfd_send_signal(handle, signal) == 0
     }
 
     /// Blocks until the process is gone; `false` at the deadline.
     func waitUntilGone(until end: ContinuousClock.Instant) -> Bool {
-        let handle = pidfd_open(self.pid, 0)
+        let handle = clinux_pidfd_open(self.pid)
         guard handle >= 0 else {
             return true
         }

@@ -1,0 +1,1 @@
+// This target only defines symbols for the linker, but SwiftPM needs a header.
