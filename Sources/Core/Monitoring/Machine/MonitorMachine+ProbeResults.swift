@@ -1,0 +1,99 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+// Turns the results of probes into health, symptoms and problems.
+extension MonitorMachine {
+    mutating func healthChecked(_ reports: [ProbeReport], by monitor: String) {
+        var hasSettledNodes = false
+        for report in reports {
+            if self.takeSymptoms(report, by: monitor) {
+                continue
+            }
+            // Ignore a node that was removed in the meantime.
+            guard let node = report.target, let place = self.schedule.answered(node, by: monitor) else {
+                continue
+            }
+            self.rounds.answered(place, at: self.now)
+            let monitors = self.book.monitors(of: node)
+            // Ignore a result from a monitor that a configuration change has removed.
+            guard
+                monitors.isEmpty
+                    ? report.facts[Symptom.marker] == nil : monitors.contains(where: { $0.name == monitor })
+            else {
+                continue
+            }
+            let facts = self.book.take(report.facts, about: node, by: monitor, at: self.now)
+            let (health, change) = self.health.see(node, report.facts, by: monitor, among: monitors)
+            if let change {
+                self.hasChanged(change, of: node, facts)
+            }
+            // The first result after a restart is no change if the node is up.
+            if !self.isPassive, change != nil || health == .up && self.problems.keys[.node]?.isEmpty == false {
+                self.observeNode(node, facts)
+            } else if !self.isPassive, health == .unknown {
+                self.refreshUnreachable(node, facts)
+            }
+            if !self.held.isEmpty, self.held.see(node, self.health, at: self.now) {
+                hasSettledNodes = true
+                self.observeSettled(node)
+            }
+            var seen = NodeObservation(node: node, facts: facts, health: health?.fact)
+            if self.flaps.flapping.contains(node), let text = self.flaps.text(node, self.settings) {
+                seen = NodeObservation(node: node, facts: ["problem": .string(text)], health: nil)
+            }
+            let isHeld = self.held.excuse(of: node) != nil
+            for index in self.runbooks.indices {
+                self.runbooks[index].observe(seen, isHeld: isHeld, at: self.now)
+            }
+        }
+        if hasSettledNodes {
+            self.excuseHeldNodes()
+        }
+        self.observeConnectivity()
+        for index in self.runbooks.indices where self.runbooks[index].isBehind {
+            self.runbooks[index].clockReached(at: self.now)
+        }
+        self.reviewTriggerProblems()
+    }
+
+    /// Passes a report to the triggers if its monitor reports symptoms, and returns whether it does.
+    private mutating func takeSymptoms(_ report: ProbeReport, by monitor: String) -> Bool {
+        guard let node = report.target, let symptoms = self.book.symptoms(in: report.facts, about: node, by: monitor)
+        else {
+            return false
+        }
+        _ = self.schedule.answered(node, by: monitor)
+        for index in self.runbooks.indices {
+            self.runbooks[index].observe(symptoms: symptoms, of: node)
+        }
+        return true
+    }
+
+    private mutating func hasChanged(_ change: HealthModel.Health, of node: NodeName, _ facts: [String: Fact]) {
+        // The restarts during maintenance are not flapping.
+        let flaps = self.held.excuse(of: node) == nil && self.flaps.changed(node, at: self.now, self.settings)
+        guard !self.isPassive else {
+            return
+        }
+        self.effects.append(.note(.health(node, change, problem: HealthModel.reason(in: facts))))
+        if flaps, let text = self.flaps.text(node, self.settings) {
+            self.effects.append(.note(.flapping(node, text)))
+            self.observeFlapping(node, text)
+        }
+    }
+
+    /// Returns whether the guard rails have their inputs, and requests the missing ones at once.
+    ///
+    /// They are missing right after startup.
+    mutating func ensureGuardRailInputs() -> Bool {
+        guard self.hasProbedAllNodes else {
+            self.schedule.expedite(self.health)
+            return false
+        }
+        return self.settings.load == nil || self.load != nil || self.began + self.settings.staleAfter <= self.now
+    }
+}
