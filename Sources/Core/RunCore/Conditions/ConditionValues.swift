@@ -240,9 +240,10 @@ struct ConditionValues {
         guard !tally.isEmpty else {
             return "\(Self.name(of: macro.target) ?? "the list") \(voterTest == nil ? "is empty" : "has no voters")"
         }
-        let paraphrase = Paraphrase(element: macro.variable, isPlural: true)
-        let test = macro.second == nil ? paraphrase.list(clauses, " and ", isNegated: false) ?? "match" : "match"
-        let words = test.hasPrefix("are ") && clauses.count == 1 ? test.dropFirst(4) : test[...]
+        let paraphrase = Paraphrase(element: macro.variable, isPlural: tally.count > 1)
+        let (be, match) = tally.count > 1 ? ("are ", "match") : ("is ", "matches")
+        let test = macro.second == nil ? paraphrase.list(clauses, " and ", isNegated: false) ?? match : match
+        let words = test.hasPrefix(be) && clauses.count == 1 ? test.dropFirst(be.count) : test[...]
         return Self.count(tally, String(words), noun: noun, remark: remark)
     }
 

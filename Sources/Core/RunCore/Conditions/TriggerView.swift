@@ -394,6 +394,9 @@ struct TriggerView: Hashable, Sendable {
                     "for \(self.nodes[place]), \(context.values(of: trigger.condition, with: values) ?? "the trigger is false")"
             }
         }
+        guard !self.nodes.isEmpty else {
+            return "the trigger selects no nodes"
+        }
         return "the trigger is true for none of \(self.nodes.count.counted("node"))"
             + (self.excused.isEmpty ? "" : ", apart from held ones")
     }
