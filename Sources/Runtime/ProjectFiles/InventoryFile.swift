@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CLinux
 import Glibc
 package import InventoryImport
 import SecretSources

@@ -21,8 +21,8 @@ package struct MonitorMachine: Hashable, Sendable {
 
     private(set) var settings: MonitorSettings
     private(set) var inventory: Inventory
-    private(set) var schedule: ProbeScheduler
-    private(set) var health: HealthModel
+    var schedule: ProbeScheduler
+    var health: HealthModel
     var book: MonitorResults
     /// The runbooks, critical ones first.
     var runbooks: [WatchedRunbook]
@@ -31,7 +31,7 @@ package struct MonitorMachine: Hashable, Sendable {
     var occurrences: [String: OccurrenceCounter] = [:]
     private(set) var timetable: CronTriggers
     let watchedUntil: Instant?
-    private(set) var flaps = FlapDetector()
+    var flaps = FlapDetector()
     var rounds: ProbeRoundCounter
     private var heartbeatAt: Instant?
     private(set) var zones: [String: ZoneRules]
