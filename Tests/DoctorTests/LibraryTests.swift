@@ -59,8 +59,8 @@ import Testing
         let finding = LibraryFinding(facts, on: .debian12).finding
         #expect(finding.grade == .note)
         #expect(finding.detail.contains("only one connection"))
-        let old = LibraryFacts(.sqlite, version: "3.40.1", package: .debian(name: "libsqlite3-0", revision: "3.40.1-2"))
-        #expect(LibraryFinding(old, on: .debian12).finding.grade == .wrong)
+        let linkedIn = LibraryFacts(.sqlite, version: "3.40.1", package: .unknown(because: "not loaded"))
+        #expect(LibraryFinding(linkedIn, on: .debian12).finding.grade == .note)
     }
 
     @Test func `every listed library has defects, each with a fixed version`() {
