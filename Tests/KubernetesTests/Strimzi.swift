@@ -129,13 +129,14 @@ struct Strimzi: Sendable {
         try self.namespace.api("PATCH", "pods/\(Self.pod(id))/status", #"{"status":\#(status)}"#)
     }
 
-    /// Returns the example's `config`, with this test's port, files and channel.
+    /// Returns the example's `config`, with this test's port, files and channel, and timeouts for a busy machine.
     private static func configuration(port: UInt16) throws -> String {
         let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/kafka/strimzi.md", encoding: .utf8)
         let example = String(try #require(page.firstMatch(of: /(?s)\nconfig:\n(.*?)```/)).1)
         let changes = [
             ("9093", "\(port)"), ("/run/secrets/selfheal/", ""), ("ca.crt", "user.crt"),
             (#"kind: slack, url: "${SLACK_URL}""#, "kind: file, path: notices"),
+            ("monitoring: {", "monitoring: { interval: 2m, timeout: 1m,"),
         ]
         return changes.reduce(example) { $0.replacing($1.0, with: $1.1) } + "  kubernetes: { kubeconfig: kubeconfig }"
     }

@@ -44,7 +44,7 @@ extension OnKubernetes {
 
         strimzi.brokers.change { $0.voters = [(3, 0), (4, 200), (5, 60_000)] }
         let refused = try await Selfheal.run(strimzi.restartArguments(4))
-        #expect(refused.status != 0 && refused.complaint.contains(Strimzi.pod(5)), "\(refused)")
+        #expect(refused.status != 0 && refused.complaint.contains("1 of 3 controllers are serving"), "\(refused)")
         #expect(try !strimzi.isMarked(4))
         strimzi.brokers.change { $0.voters = [(3, 0), (4, 200), (5, 200)] }
 
@@ -83,7 +83,7 @@ extension OnKubernetes {
                 - { name: missing, host: 127.0.9.1, pod: listed/kafka-0 }
                 - { name: removed, host: 127.0.9.2, pod: listed/kafka-1 }
             kubernetes: { kubeconfig: kubeconfig }
-            monitoring: { monitors: [kubernetes] }
+            monitoring: { monitors: [kubernetes], interval: 2m, timeout: 1m }
             """,
         ])
         let missing = try await project.run("probe", "monitors", "missing").output

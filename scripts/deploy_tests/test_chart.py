@@ -103,7 +103,7 @@ class ChartTests(Case):
         pod.start()
         pod.execute("token", "create", "--for", "ada")
         pod.execute("freeze", "--reason", "a new platform")
-        self.assertIn("a new platform", pod.execute("why"))
+        self.assertIn("a new platform", pod.execute("status"))
 
     def test_the_documented_values_start_reload_and_restart(self) -> None:
         self.write("values.yaml", example("production/deploy.md", "values.yaml"))
