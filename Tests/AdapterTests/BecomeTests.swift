@@ -149,7 +149,7 @@ struct BecomeTests {
             let reason = try await self.refusal(becoming: self.host.service, repeating)
             #expect(reason.contains("not available") && !reason.contains("sudo "), "\(reason)")
         }
-        try self.host.expirePassword()
+        try await self.host.expirePassword()
         for user in [nil, self.host.service] {
             let reason = try await self.refusal(becoming: user, .guarded)
             #expect(reason.contains("password has expired") && reason.contains("renew"), "\(reason)")

@@ -88,9 +88,15 @@ final class SudoHost: @unchecked Sendable {
         try Self.run(["/usr/sbin/usermod"] + options + [self.login])
     }
 
-    /// Makes the login user's password expire.
-    func expirePassword() throws {
+    /// Makes the login user's password expire, and restarts sshd with PAM, without which a key login ignores that.
+    func expirePassword() async throws {
         try Self.run(["/usr/bin/chage", "-d", "0", self.login])
+        let configuration = try self.text("config").replacing("UsePAM no", with: "UsePAM yes")
+        try configuration.write(toFile: self.file("config"), atomically: true, encoding: .utf8)
+        if let daemon = self.daemon {
+            kill(daemon, SIGHUP)
+        }
+        try await self.wait { ((try? self.text("log")) ?? "").ranges(of: "Server listening").count > 1 }
     }
 
     private var ruleFile: String { "/etc/sudoers.d/\(self.login)" }
