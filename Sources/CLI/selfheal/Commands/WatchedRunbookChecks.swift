@@ -30,6 +30,7 @@ struct WatchedRunbookChecks {
             prober: prober,
             client: client,
             transfer: transfer,
+            observationTimeout: self.configuration.watch.timeout,
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
             secrets: self.configuration.secrets
         )
