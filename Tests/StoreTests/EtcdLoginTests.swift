@@ -56,13 +56,14 @@ import Testing
         let etcd = try await Self.server()
         defer { etcd.stop() }
         try etcd.control("auth", "enable")
+        let (east, west) = (try ClosedPort(), try ClosedPort())
         func run(_ words: String..., prefix: String = "selfheal/failover") async throws -> Selfheal.Outcome {
             let project = try Project([
                 "selfheal.yaml": """
                 cluster: { name: site }
                 clusters:
-                  east: { kafka_brokers: [{ name: east1, host: 127.0.0.1, port: \(etcd.port), id: 1 }] }
-                  west: { kafka_brokers: [{ name: west1, host: 127.0.0.1, port: \(etcd.port), id: 1 }] }
+                  east: { kafka_brokers: [{ name: east1, host: 127.0.0.1, port: \(east.port), id: 1 }] }
+                  west: { kafka_brokers: [{ name: west1, host: 127.0.0.1, port: \(west.port), id: 1 }] }
                 multi_datacenter:
                   coordination: { primary_dc: east, secondary_dc: west, coordination_service: etcd, url: "\(etcd.url)",
                     prefix: \(prefix) }
