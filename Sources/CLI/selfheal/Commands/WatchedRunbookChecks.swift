@@ -4,6 +4,7 @@
 import CurlTransfer
 import Doctor
 import LiveProbes
+import Monitoring
 import Probes
 import ProjectFiles
 import RunCore
