@@ -110,6 +110,12 @@ import Testing
         #expect(!"\(imported.text) \(imported.omissions)".contains("hunter2"))
     }
 
+    @Test func `the settings file is refused in place of an inventory`() {
+        let source = SourceText(path: "site/ansible.cfg", bytes: Array("[defaults]\ninventory = hosts".utf8))
+        let failure = #expect(throws: ImportFailure.self) { try AnsibleInventory(source) }
+        #expect(failure?.message.contains("import the inventory") == true)
+    }
+
     @Test func `a YAML error does not quote a password`() {
         let failure = #expect(throws: ImportFailure.self) {
             try Imported("all:\n  vars:\n    ansible_password: *hunter2")

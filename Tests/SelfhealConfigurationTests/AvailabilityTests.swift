@@ -57,6 +57,7 @@ import Testing
         ("high_availability: { enabled: true }", "'store.postgres'"),
         ("disaster_recovery: { backup: { storage: { type: s3, bucket: b, encryption: true } } }", "'key_file'"),
         ("disaster_recovery: { backup: { storage: { type: s3, encryption: false } } }", "'bucket'"),
+        ("disaster_recovery: { backup: { storage: { type: s3, bucket: 's3://b', encryption: false } } }", "is a URL"),
         ("store: { postgres: db.example.com }", "URL"),
     ])
     func `a missing or invalid value is refused by name`(text: String, name: String) {

@@ -86,6 +86,10 @@ import Testing
             (586, "http: { listen: '127.0.0.1:1' }\nsecurity: { network: { tls: { min_version: '1.3' } } }"),
             (586, "http: { listen: '127.0.0.1:1' }\npeople: [{ name: a, certificate: a@example.com }]"),
             (584, "http: { listen: '127.0.0.1:1', tls: { certificate: a, key: b, require_client_certificate: true } }"),
+            (
+                588,
+                "http: { listen: '127.0.0.1:1' }\nsecurity: { oidc: { issuer: 'https://a/.well-known/openid-configuration', client_id: a } }"
+            ),
             (587, "people: [{ name: a, oidc_subject: x }, { name: b, oidc_subject: x }]"),
             (
                 588,

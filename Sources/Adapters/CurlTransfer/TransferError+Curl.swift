@@ -71,6 +71,9 @@ extension TransferError {
         case CURLE_SSL_CACERT_BADFILE:
             code = .tlsFailed
             message = "the CA file for \(origin) cannot be read (\(words)); check its path and format"
+        case CURLE_PEER_FAILED_VERIFICATION where words.firstRange(of: "subject name") != nil:
+            code = .tlsFailed
+            message = "\(place) failed certificate verification (\(words)); check its certificate, or set 'server_name'"
         case CURLE_PEER_FAILED_VERIFICATION:
             code = .tlsFailed
             message = "\(place) failed certificate verification (\(words)); check its certificate and the trusted CAs"

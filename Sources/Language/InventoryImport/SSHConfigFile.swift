@@ -92,6 +92,8 @@ package struct SSHConfigFile {
                 self.result.omit("the Match block", at: place, because: "only ssh can evaluate its conditions")
             case "include":
                 self.result.omit(setting.subject, at: place, because: "import the included files separately")
+            case "userknownhostsfile", "globalknownhostsfile":
+                self.result.omit(setting.subject, at: place, because: "name the file under 'ssh.known_hosts'")
             case let key where Self.convertedKeys.contains(key):
                 self.blocks[self.blocks.count - 1].settings.append(setting)
             default: self.result.omit(setting.subject, at: place, because: "it has no equivalent that can be imported")

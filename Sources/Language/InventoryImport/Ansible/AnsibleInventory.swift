@@ -39,6 +39,12 @@ package struct AnsibleInventory {
 
     /// Parses an inventory in INI, YAML or JSON.
     package init(_ source: SourceText) throws(ImportFailure) {
+        guard source.path.split(separator: "/").last != "ansible.cfg" else {
+            throw ImportFailure(
+                "these are Ansible's settings; import the inventory that they name, and they are read with it",
+                at: source.whole
+            )
+        }
         self.groups = ["all": Group(place: source.whole)]
         guard !source.isVault else {
             throw ImportFailure("the file is encrypted; \(Self.exportAdvice)", at: source.whole)

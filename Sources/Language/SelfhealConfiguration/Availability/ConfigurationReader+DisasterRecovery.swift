@@ -78,6 +78,10 @@ extension ConfigurationReader {
         guard type.value == "s3" else {
             return .directory(self.directories.resolve(place))
         }
+        if place.value.contains(":") {
+            let help = "write only its name, and put the server under 'endpoint'"
+            self.sink.report(.badEndpoint("the bucket is a URL", at: place.span, help: help))
+        }
         let endpoint = storage.text("endpoint")
         if let endpoint, WebURL(endpoint.value)?.hasUserInfo != false {
             let help = "write http(s)://HOST[:PORT]"

@@ -47,7 +47,7 @@ extension Diagnostic {
     static func badIssuer(at span: SourceSpan) -> Self {
         self.error(
             588,
-            "the issuer must be an https URL without a user, query or fragment",
+            "the issuer must be an https URL without a user, query, fragment or '/.well-known' suffix",
             at: span,
             help:
                 "copy 'issuer' from the provider's /.well-known/openid-configuration; http is allowed only on loopback"

@@ -38,6 +38,7 @@ extension ConfigurationReader {
 
     private static func isIssuer(_ text: String) -> Bool {
         !text.contains(where: "?#".contains) && WebURL(text)?.isConfidential == true
+            && !text.hasSuffix("/.well-known/openid-configuration")
     }
 
     /// Reads a key that identifies a person, and reports a value that an earlier person has.

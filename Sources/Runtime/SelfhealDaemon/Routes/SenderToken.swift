@@ -11,7 +11,7 @@ enum SenderToken {
     static var challenge: HTTPAnswer {
         HTTPAnswer(
             401,
-            "send the token: Authorization: Bearer …, or as the password of Basic authentication\n",
+            "the token is missing or wrong; send it as Authorization: Bearer …, or as the password of Basic authentication\n",
             headers: [
                 HTTPHeader("WWW-Authenticate", "Basic realm=\"selfheal\""), HTTPHeader("WWW-Authenticate", "Bearer"),
             ]
