@@ -64,6 +64,8 @@ final class KafkaListener: Sendable {
                 Thread.detachNewThread {
                     Self.serve(connection, respond)
                     self.state.withLock { _ = $0.connections.remove(connection) }
+                    // A child process may have inherited the descriptor, and would keep the connection open.
+                    shutdown(connection, Int32(SHUT_RDWR))
                     close(connection)
                 }
             }
