@@ -39,7 +39,7 @@ extension IntegrationTests {
             let fine = try await self.config("check", "--config", path)
             #expect(fine.status == 0, "\(fine)")
             #expect(fine.complaint.contains("1 node"), "\(fine)")
-            #expect(fine.complaint.contains("chat (file:\(self.directory)/chat)"), "\(fine)")
+            #expect(fine.complaint.contains("chat (the secret in '\(self.directory)/chat' cannot be read"), "\(fine)")
             let wrong = try await self.config(
                 "check",
                 "--config",
