@@ -74,7 +74,7 @@ cases:
         answers: [{ redis: main, on: redis2, role: primary, from: 1s }]
         expect: { notices: ["redis2: primary"] }
       - row: Sentinel manages the servers
-        answers: [{ redis: main, on: redis2, role: replica, link_up: false, sentinels: 3, from: 1s }]
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, has_sentinel: true, from: 1s }]
         expect: { notices: [Sentinel manages these servers] }
       - row: a replica is unreachable
         timeline: [{ at: 2s, cut: redis2 }]

@@ -72,7 +72,7 @@ steps:
         probe: { targets: replicas, redis: *login }
       - id: no_sentinel
         title: Sentinel does not manage these servers
-        if: steps.look.results.exists(r, r.sentinels > 0)
+        if: steps.look.results.exists(r, r.has_sentinel)
         then:
           - finish:
               outcome: escalated

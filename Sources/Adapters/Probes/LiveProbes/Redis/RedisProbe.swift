@@ -56,7 +56,7 @@ enum RedisProbe {
         switch reply {
         case .text(let info):
             var facts = RedisInfo(info).facts
-            facts["sentinels"] = RedisProtocol.subscribers(of: self.sentinelChannel, in: bytes).map { .int($0) }
+            facts["has_sentinel"] = RedisProtocol.subscribers(of: self.sentinelChannel, in: bytes).map { .bool($0 > 0) }
             return facts
         case .error(let message) where message.hasPrefix("NOAUTH"):
             return ["problem": .string("the server requires authentication; give the probe a 'password'")]

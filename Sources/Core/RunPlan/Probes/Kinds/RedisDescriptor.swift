@@ -22,7 +22,7 @@ extension ProbeDescriptor {
             ProbeField("replica_lag_bytes", .int, "The bytes that the slowest of these replicas is behind."),
             ProbeField("link_up", .bool, "On a replica, whether it is connected to its primary."),
             ProbeField("primary_address", .string, "On a replica, the host and port of its primary."),
-            ProbeField("sentinels", .int, "The Sentinels that watch this server."),
+            ProbeField("has_sentinel", .bool, "Whether a Sentinel watches this server."),
             .latency, .problem,
         ],
         headlineFields: ["role", "link_up"],
@@ -43,7 +43,7 @@ extension ProbeDescriptor {
                 redisSample("primary", [:]),
                 redisSample("replica", ["link_up": .bool(true)]),
                 redisSample("replica", ["link_up": .bool(false)]),
-                redisSample("replica", ["link_up": .bool(false), "sentinels": .int(3)]),
+                redisSample("replica", ["link_up": .bool(false), "has_sentinel": .bool(true)]),
                 redisSample("primary", ["loading": .bool(true)]),
                 redisSample("replica", ["loading": .bool(true), "link_up": .bool(false)]),
                 ["problem": .string("authentication failed")],
@@ -54,7 +54,7 @@ extension ProbeDescriptor {
     private static func redisSample(_ role: String, _ facts: [String: Fact]) -> [String: Fact] {
         let usual: [String: Fact] = [
             "version": .string("7.0.15"), "loading": .bool(false), "role": .string(role), "offset": .int(0),
-            "replicas": .int(0), "sentinels": .int(0),
+            "replicas": .int(0), "has_sentinel": .bool(false),
         ]
         let link: [String: Fact] = role == "replica" ? ["primary_address": .string("primary:6379")] : [:]
         return usual.merging(link) { $1 }.merging(facts) { _, given in given }
