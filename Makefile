@@ -95,8 +95,8 @@ build: packages-build
 	scripts/build
 
 release: packages-build
-	packaging/link-libraries "$$($(SWIFT) build --configuration release --scratch-path .build-release --show-bin-path)"
-	$(SWIFT) build --configuration release --product selfheal --static-swift-stdlib --scratch-path .build-release
+	packaging/link-libraries .build-release/libraries
+	PKG_CONFIG_PATH='$(CURDIR)/.build-release/libraries' $(SWIFT) build --configuration release --product selfheal --static-swift-stdlib --scratch-path .build-release
 
 # This builds only if there is no release build, because root often has no Swift toolchain.
 install: packages-install $(if $(filter $(RELEASE),$(BINARY)),$(if $(wildcard $(RELEASE)),,release))
