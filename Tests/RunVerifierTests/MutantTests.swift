@@ -197,7 +197,7 @@ import Testing
     /// `make torture` uses the default sizes.
     private static let smallClusters: [String: [String: Int]] = [
         roll: ["ensemble": 1, "controllers": 1], missed: ["ensemble": 1, "controllers": 1],
-        disk: ["ensemble": 1, "controllers": 1, "brokers": 2],
+        disk: ["ensemble": 1, "controllers": 1, "brokers": 2], "consumer_lag": ["consumers": 2],
     ]
 
     @Test(arguments: [
