@@ -71,7 +71,7 @@ steps:
         title: Read the state of the other servers
         probe: { targets: replicas, redis: *login }
       - id: no_sentinel
-        title: Sentinel does not manage these servers
+        title: Does Sentinel manage these servers?
         if: steps.look.results.exists(r, r.has_sentinel)
         then:
           - finish:

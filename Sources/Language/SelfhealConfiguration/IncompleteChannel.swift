@@ -10,7 +10,7 @@ package struct IncompleteChannel: Hashable, Sendable {
     /// The unvalidated kind from the file, such as `smtp` or `webhook`.
     package var kind: String
     package var missing: [String]
-    /// Why secret files, Vault or Consul could not be read; an unset variable needs no reason.
+    /// The errors from reading secret files, Vault or Consul; an unset variable has none.
     package var reasons: [String] = []
 }
 

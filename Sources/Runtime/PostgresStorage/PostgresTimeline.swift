@@ -6,8 +6,8 @@ package import RunStorage
 
 /// The number that shows that the database was promoted.
 ///
-/// It is PostgreSQL's timeline. If the server refuses the WAL functions, as Aurora does by default, it is the negative
-/// of the server's start time, which also changes at a restart.
+/// It is PostgreSQL's timeline. If the server refuses the WAL functions, as Aurora does by default, it is the server's
+/// start time with a minus sign. That time also changes at a restart.
 package enum PostgresTimeline {
     /// The SQL expression for the number.
     package static let current = "selfheal_timeline()"
