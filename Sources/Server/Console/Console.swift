@@ -133,7 +133,9 @@ package struct Console: Sendable {
 
     private func asset(_ visit: Visit) throws(ControlFailure) -> HTTPAnswer {
         let types = ["console.css": "text/css", "console.js": "text/javascript", "icon.svg": "image/svg+xml"]
-        guard let type = types[visit[path: "name"]], let text = Templates.files[visit[path: "name"]] else {
+        let name = visit[path: "name"]
+        let text = name == "console.css" ? Templates.styleSheet : Templates.files[name]
+        guard let type = types[name], let text else {
             throw ControlFailure(.notFound, "there is no such file")
         }
         return HTTPAnswer(200, text, contentType: "\(type); charset=utf-8")

@@ -64,6 +64,13 @@ enum Templates {
         return files
     }()
 
+    /// The files of `console/style` as one: `base.css`, and then the others in the order of their names.
+    static let styleSheet: String = {
+        let base = "style/base.css"
+        let others = Self.files.keys.filter { $0.hasPrefix("style/") && $0 != base }.sorted()
+        return ([base] + others).compactMap { Self.files[$0] }.joined(separator: "\n")
+    }()
+
     private static let library: MustacheLibrary = {
         MustacheContentTypes.register(StrictHTML(), named: "STRICT")
         var library = MustacheLibrary()

@@ -14,9 +14,6 @@ static const cpages_file files[] = {
 {"console/audit.mustache", (const unsigned char[]){
 #embed "../../../console/audit.mustache" suffix(,)
 0}},
-{"console/console.css", (const unsigned char[]){
-#embed "../../../console/console.css" suffix(,)
-0}},
 {"console/console.js", (const unsigned char[]){
 #embed "../../../console/console.js" suffix(,)
 0}},
@@ -76,6 +73,9 @@ static const cpages_file files[] = {
 0}},
 {"console/step.mustache", (const unsigned char[]){
 #embed "../../../console/step.mustache" suffix(,)
+0}},
+{"console/style/base.css", (const unsigned char[]){
+#embed "../../../console/style/base.css" suffix(,)
 0}},
 {"console/time.mustache", (const unsigned char[]){
 #embed "../../../console/time.mustache" suffix(,)
