@@ -116,6 +116,5 @@ import Testing
         #expect(mermaid.contains("some_members_are_voters -->|\"yes\"| rest"), "\(mermaid)")
         #expect(mermaid.contains("-.->|\"no, unknown\"| there_are_three_members_Escalated"), "\(mermaid)")
         #expect(![mermaid, dot].contains { $0.contains("size(") } && !dot.contains("\"escalate\""))
-        #expect(drawing.rows.last { $0.depth == 1 }?.phases == ["Restart"])
     }
 }

@@ -21,6 +21,8 @@ package struct ManualRunOrder: Hashable, Sendable, Codable {
     /// Whether the run pauses before each command.
     package var isStepwise = false
     package var retry: RetryOrder?
+    /// The digest of the preview that the caller has confirmed, if any.
+    package var confirmation: String?
 
     package init(
         plan: Plan,

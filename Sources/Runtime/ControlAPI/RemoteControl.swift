@@ -50,7 +50,9 @@ package protocol RemoteControl: ControlAPI, AccessRecorder {
 
     // MARK: Analysis
 
-    func graph(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> StepGraph
+    func outline(of runbook: String, as principal: Principal) async throws(ControlFailure) -> [OutlineItem]
+    /// Returns the steps of a run over time, or `nil` if it has not started.
+    func chart(ofRun id: String, as principal: Principal) async throws(ControlFailure) -> RunChart?
     /// Returns the verifier's verdicts at once, and starts the verifier in the background if there are none yet.
     func properties(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> PropertyReport
     /// Simulates a runbook within a time limit, one request at a time.

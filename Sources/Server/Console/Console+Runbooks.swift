@@ -8,7 +8,9 @@ import WebAPI
 
 /// The list of runbooks, a runbook's page, starting and simulating.
 extension Console {
-    private static let historyLimit = 10
+    private static let historyLimit = 3
+    /// The start of the name of a query item that fills in a parameter.
+    private static let prefillPrefix = "with."
 
     func runbookList(_ visit: Visit) async throws -> HTTPAnswer {
         let runbooks = try await self.control.runbooks(as: visit.principal)
@@ -19,59 +21,100 @@ extension Console {
         )
     }
 
-    /// Shows a runbook, with the plan and the properties for the form's values or the defaults.
+    /// Shows a runbook, with the properties for the values of the form, the query or the defaults.
     func runbookPage(
         _ visit: Visit,
         refusal: ControlFailure? = nil,
         simulation: SimulationSummary? = nil
     ) async throws -> HTTPAnswer {
-        let (name, principal, form) = (visit[path: "runbook"], visit.principal, visit.form)
+        let (name, principal) = (visit[path: "runbook"], visit.principal)
         let runbook = try await self.control.runbook(name, as: principal)
-        // A live update names the values in its query, so that it asks for the same properties.
-        let queried = visit.request.query.filter { $0.key.hasPrefix(Form.valuePrefix) }
-        let values = form.typedValues.merging(
-            queried.map { (String($0.key.dropFirst(Form.valuePrefix.count)), $0.value) }
-        ) { first, _ in first }
+        var form = visit.form
+        for prefix in [Self.prefillPrefix, Form.valuePrefix] {
+            for (key, value) in visit.request.query where key.hasPrefix(prefix) {
+                form.suggest(value, for: String(key.dropFirst(prefix.count)))
+            }
+        }
         let cluster = form["cluster"] ?? visit[query: "cluster"] ?? runbook.summary.clusters.first
-        let options = RunOptions(cluster: cluster, parameters: values)
+        let options = RunOptions(cluster: cluster, parameters: form.typedValues)
         let clusters = runbook.summary.clusters.map { choice -> Fields in
             ["text": choice, "isSelected": choice == cluster]
         }
+        let runs = try await self.control.runs(RunQuery(runbook: name, limit: Self.historyLimit), as: principal).runs
+        let inputs = runbook.parameters.filter { $0.type != "secret" && $0.isFixed != true }.map {
+            Fields($0, in: form)
+        }
         var fields: Fields = [
             "isRunbooks": true, "runbook": Self.fields(ofRunbook: runbook.summary), "source": runbook.source,
-            "inputs": runbook.parameters.filter { $0.type != "secret" && $0.isFixed != true }.map {
-                Fields($0, in: form)
-            },
-            "paragraphs": Fields.prose(runbook.description),
-            "hasClusters": clusters.count > 1, "clusterChoices": clusters, "key": Self.randomText(),
-            "refusal": refusal?.detail,
-            "mayForce": refusal?.kind == .conflict && visit.request.path.hasSuffix("/start"),
-            "graph": GraphLayout(try await self.control.graph(of: .runbook(name, options), as: principal)).fields,
-            "history": Self.table(
-                try await self.control.runs(RunQuery(runbook: name, limit: Self.historyLimit), as: principal).runs
-            ),
+            "inputs": inputs, "paragraphs": Fields.prose(runbook.description),
+            "hasClusters": clusters.count > 1, "clusterChoices": clusters, "refusal": refusal?.detail,
+            "items": Fields.outline(try await self.control.outline(of: name, as: principal)),
+            "runs": runs.map { Fields($0) }, "hasRuns": !runs.isEmpty,
             "scenario": simulation?.scenario ?? form["scenario"],
             "simulation": simulation.map(Self.fields(ofSimulation:)),
         ]
         do throws(ControlFailure) {
-            let plan = try await self.control.plan(name, options, as: principal)
-            let outline: Fields = [
-                "best": Fields.duration(plan.bestMilliseconds), "worst": Fields.duration(plan.worstMilliseconds),
-                "steps": plan.steps.map { Fields($0) },
-            ]
-            fields["plan"] = outline
             fields["properties"] = Fields(try await self.control.properties(of: .runbook(name, options), as: principal))
         } catch {
-            fields["planProblem"] = error.detail
+            fields["planProblem"] = refusal == nil ? error.detail : nil
         }
-        let query = values.map { "&\(Form.valuePrefix)\($0.key.percentEncoded)=\($0.value.percentEncoded)" }.joined()
         return visit.page(
             "runbook",
             title: runbook.summary.title,
             fields,
-            live: "runbooks/\(name.percentEncoded)?cluster=\((cluster ?? "").percentEncoded)\(query)",
+            live: Self.address(ofRunbook: name, with: options),
             status: refusal?.httpStatus ?? 200
         )
+    }
+
+    /// Returns the address of a runbook's page with its form filled in.
+    private static func address(ofRunbook name: String, with options: RunOptions) -> String {
+        let values = (options.parameters ?? [:]).sorted { $0.key < $1.key }.map {
+            "&\(Self.prefillPrefix)\($0.key.percentEncoded)=\($0.value.percentEncoded)"
+        }
+        return "runbooks/\(name.percentEncoded)?cluster=\((options.cluster ?? "").percentEncoded)\(values.joined())"
+    }
+
+    /// Shows the plan for the form's values, with a form that starts exactly that plan.
+    func planPage(_ visit: Visit, refusal: ControlFailure? = nil) async throws -> HTTPAnswer {
+        let (name, principal, form) = (visit[path: "runbook"], visit.principal, visit.form)
+        let runbook = try await self.control.runbook(name, as: principal)
+        let options = RunOptions(
+            cluster: form["cluster"] ?? runbook.summary.clusters.first,
+            parameters: form.typedValues
+        )
+        let plan: PlanOutline
+        do throws(ControlFailure) {
+            plan = try await self.control.plan(name, options, as: principal)
+        } catch {
+            return try await self.runbookPage(visit, refusal: refusal ?? error)
+        }
+        let defaults = runbook.parameters.compactMap { field in field.defaultText.map { (field.name, $0) } }
+        let changes = plan.steps.filter { $0.effect != nil && $0.effect != "reads" }.map { step -> Fields in
+            var fields = Fields(step)
+            fields["expressions"] = nil
+            fields["phase"] = nil
+            return fields
+        }
+        let (hosts, isSame) = (plan.hosts ?? [], form["confirmation"].map { $0 == plan.confirmation } ?? true)
+        let gates = plan.steps.filter { $0.verb == "approve" }.count
+        let fields: Fields = [
+            "isRunbooks": true, "runbook": Self.fields(ofRunbook: runbook.summary), "cluster": options.cluster,
+            "back": Self.address(ofRunbook: name, with: options), "refusal": refusal?.detail,
+            "mayForce": refusal?.kind == .conflict && isSame, "key": Self.randomText(), "digest": plan.confirmation,
+            "given": form.typedValues.sorted { $0.key < $1.key }.map { pair -> Fields in
+                ["name": Form.valuePrefix + pair.key, "value": pair.value]
+            },
+            "parameters": Fields.pairs(form.typedValues.merging(defaults) { given, _ in given }),
+            "hostCount": hosts.isEmpty ? nil : hosts.count.counted("node"),
+            "hosts": hosts.map { NodeName($0) }.abbreviatedList,
+            "irreversible": plan.steps.filter(\.irreversible).map { $0.title ?? $0.step }.joined(separator: "; "),
+            "approvals": gates > 0 ? gates.counted("step") : nil,
+            "best": plan.bestMilliseconds > 0 ? Fields.duration(plan.bestMilliseconds) : nil,
+            "worst": Fields.duration(plan.worstMilliseconds), "changes": changes,
+            "steps": plan.steps.map { Fields($0) },
+        ]
+        return visit.page("plan", title: "Plan: \(runbook.summary.title)", fields, status: refusal?.httpStatus ?? 200)
     }
 
     /// Starts a run.
@@ -79,7 +122,8 @@ extension Console {
     /// The form's key makes a double click or a resubmitted form start only one.
     func start(_ visit: Visit) async throws -> HTTPAnswer {
         let form = visit.form
-        let options = RunOptions(cluster: form["cluster"], parameters: form.typedValues, force: form["force"] != nil)
+        var options = RunOptions(cluster: form["cluster"], parameters: form.typedValues, force: form["force"] != nil)
+        options.confirmation = form["confirmation"]
         do throws(ControlFailure) {
             let run = try await self.control.start(
                 visit[path: "runbook"],
@@ -89,7 +133,7 @@ extension Console {
             )
             return visit.redirect(to: "runs/\(run.run)")
         } catch {
-            return try await self.runbookPage(visit, refusal: error)
+            return try await self.planPage(visit, refusal: error)
         }
     }
 

@@ -14,6 +14,8 @@ extension Console {
     ]
     /// The number of timeline lines that ``RemoteControl`` returns at once.
     private static let timelinePage = 500
+    /// The number of commands on a run's page.
+    private static let commandLimit = 200
 
     func runList(_ visit: Visit) async throws -> HTTPAnswer {
         var query = RunQuery(
@@ -49,7 +51,7 @@ extension Console {
         func may(_ action: Permission.Action) -> Bool {
             principal.may(action, on: runbook, inEach: run.summary.clusters)
         }
-        let graph = try await self.control.graph(of: .run(id), as: principal)
+        let chart = try await self.control.chart(ofRun: id, as: principal)
         let (first, end) = (run.timeline.first?.number ?? run.timelineLength, run.timeline.last.map { $0.number + 1 })
         let gates = run.gates.map { gate -> Fields in
             [
@@ -59,17 +61,31 @@ extension Console {
             ]
         }
         let doubts = run.doubts.map { doubt -> Fields in
-            ["step": doubt.step, "target": doubt.target, "reason": doubt.reason.printableLines]
+            [
+                "step": doubt.step, "title": run.commands.last { $0.step == doubt.step }?.title ?? doubt.step,
+                "target": doubt.target, "reason": doubt.reason.printableLines,
+            ]
         }
+        let parameters = run.parameters.keys.sorted().map { name -> Fields in
+            ["parameter": name, "node": Fields.nodeLink(run.parameters[name] ?? "", in: chart)]
+        }
+        let commands = run.commands.indices.suffix(Self.commandLimit).map {
+            Fields(run.commands[$0], number: run.omittedCommands + $0, in: chart)
+        }
+        let omitted = run.omittedCommands + run.commands.count - commands.count
+        let hasEndedEarly = run.summary.outcome.map { $0 != "succeeded" && $0 != "not_needed" } ?? false
         let fields: Fields = [
             "run": Fields(run.summary), "cause": run.cause?.printableLines, "reason": run.reason?.printableLines,
             "problem": run.problem,
-            "parameters": Fields.pairs(run.parameters), "gates": gates, "doubts": doubts,
-            "commands": run.commands.enumerated().map { Self.fields(of: $1, number: run.omittedCommands + $0) },
-            "omitted": run.omittedCommands > 0 ? run.omittedCommands : nil, "timeline": run.timeline.map { Fields($0) },
+            "isRuns": true, "parameters": parameters, "gates": gates, "doubts": doubts, "commands": commands,
+            "omitted": omitted > 0 ? omitted : nil, "timeline": run.timeline.map { Fields($0) },
+            "failure": hasEndedEarly ? Fields(failureOf: run, in: chart) : nil,
+            "isUnfinished": run.summary.outcome == nil, "isAdHoc": run.isAdHoc ?? false,
             "earlier": first > 0 ? max(0, first - Self.timelinePage) : nil,
             "later": end == run.timelineLength ? nil : end,
-            "graph": GraphLayout(graph, states: Self.stepStates(of: run), iterations: run.iterations ?? [:]).fields,
+            "axis": chart.flatMap { $0.rows.isEmpty ? nil : Fields(axisOf: $0) },
+            "loops": chart.map { chart in chart.loops.map { Fields($0, in: chart) } },
+            "omittedLoops": chart.flatMap { $0.omittedLoops > 0 ? $0.omittedLoops.counted("earlier loop") : nil },
             "mayCancel": run.summary.outcome == nil && may(.cancel),
             "isPaging": run.isPaging, "mayAcknowledge": may(.approve),
             "maySettle": may(.settle), "steering": Self.steering(of: run, for: principal),
@@ -80,33 +96,6 @@ extension Console {
             fields,
             live: "runs/\(id)" + (from.map { "?from=\($0)" } ?? "")
         )
-    }
-
-    /// Returns the state of each entered step, in which a step that waits for a person does not count as running.
-    private static func stepStates(of run: RunDetail) -> [String: String] {
-        let isIdle = run.pause != nil && !run.commands.contains { $0.state == "running" }
-        let current = run.summary.outcome != nil ? "interrupted" : isIdle ? "paused" : "running"
-        var states = run.steps.mapValues { $0 == "running" ? current : $0 }
-        for (key, state) in run.gates.map({
-            ($0.step, $0.answers == nil ? "waiting_for_approval" : "waiting_for_answer")
-        })
-            + run.doubts.map({ ($0.step, "in_doubt") })
-        {
-            // A key such as `loop[0]/ask#2` names one visit of the step `ask`.
-            states[String((key.split(separator: "/").last ?? "").prefix { $0 != "[" && $0 != "#" })] = state
-        }
-        return states
-    }
-
-    private static func fields(of command: CommandDetail, number: Int) -> Fields {
-        let output = command.state == "succeeded" || command.stderr.isEmpty ? command.stdout : command.stderr
-        return [
-            "number": number, "step": command.title ?? command.step, "host": command.target ?? "local",
-            "command": command.command.printableLines,
-            "state": Fields.state(command.state), "result": command.result?.printableLines,
-            "lastLine": output.split(whereSeparator: \.isNewline).last?.printable,
-            "stdout": command.stdout.printableLines, "stderr": command.stderr.printableLines,
-        ]
     }
 
     func acknowledge(_ visit: Visit) async throws -> HTTPAnswer {

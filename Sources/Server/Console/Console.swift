@@ -65,6 +65,7 @@ package struct Console: Sendable {
             Route("POST", "/problems/{problem}/close", .permission(.cancel)) { try await self.closeProblem($0) },
             Route("GET", "/runs", .permission(.read)) { try await self.runList($0) },
             Route("GET", "/runs/{run}", .permission(.read)) { try await self.runPage($0) },
+            Route("GET", "/runs/{run}/report", .permission(.read)) { try await self.reportPage($0) },
             Route("GET", "/runs/{run}/approval", .permission(.read)) { try await self.approvalPage($0) },
             Route("POST", "/runs/{run}/vote", .permission(.approve)) { try await self.vote($0) },
             // The requester may answer without the permission to approve, which the service checks.
@@ -78,7 +79,7 @@ package struct Console: Sendable {
             Route("POST", "/runs/{run}/settle", .permission(.settle)) { try await self.settle($0) },
             Route("GET", "/runbooks", .permission(.read)) { try await self.runbookList($0) },
             Route("GET", "/runbooks/{runbook}", .permission(.read)) { try await self.runbookPage($0) },
-            Route("POST", "/runbooks/{runbook}/plan", .permission(.read)) { try await self.runbookPage($0) },
+            Route("POST", "/runbooks/{runbook}/plan", .permission(.read)) { try await self.planPage($0) },
             Route("POST", "/runbooks/{runbook}/simulate", .permission(.read)) { try await self.simulate($0) },
             Route("POST", "/runbooks/{runbook}/start", .permission(.start)) { try await self.start($0) },
             Route("GET", "/audit", .permission(.audit)) { try await self.auditPage($0) },

@@ -43,6 +43,11 @@ struct Form: Sendable {
         return Dictionary(fields.map { (String($0.key.dropFirst(Self.valuePrefix.count)), $0.value) }) { $1 }
     }
 
+    /// Sets a parameter, unless the form has that field.
+    mutating func suggest(_ value: String, for parameter: String) {
+        self.values[Self.valuePrefix + parameter] = self.values[Self.valuePrefix + parameter] ?? value
+    }
+
     static let valuePrefix = "value."
 
     private static func decoded(_ encoded: ArraySlice<UInt8>) -> String {

@@ -112,6 +112,10 @@ package struct PlanOutline: Hashable, Sendable, Codable {
     package var steps: [StepOutline]
     /// The description of the runbook.
     package var description: String?
+    /// The nodes that a step can change.
+    package var hosts: [String]?
+    /// The digest of the runbook, parameters and nodes, with which the same caller can start exactly this plan.
+    package var confirmation: String?
 
     package init(
         runbook: String,
@@ -134,6 +138,8 @@ package struct PlanOutline: Hashable, Sendable, Codable {
         case worstMilliseconds = "worst_ms"
         case steps = "steps"
         case description = "description"
+        case hosts = "hosts"
+        case confirmation = "confirmation"
     }
 }
 
@@ -201,6 +207,8 @@ package struct RunOptions: Hashable, Sendable, Codable {
     package var force: Bool?
     /// Whether the run pauses before each command.
     package var step: Bool?
+    /// The `confirmation` of a plan; the start is refused if that plan has changed.
+    package var confirmation: String?
 
     package init(cluster: String? = nil, parameters: [String: String]? = nil, force: Bool? = nil) {
         self.cluster = cluster
@@ -212,6 +220,7 @@ package struct RunOptions: Hashable, Sendable, Codable {
         case cluster = "cluster"
         case parameters = "parameters"
         case force = "force"
+        case confirmation = "confirmation"
         case step = "step"
     }
 }

@@ -4,35 +4,14 @@
 package import ControlAPI
 import RunCore
 import RunPlan
-import RunReports
 import RunStorage
 import RunVerifier
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 
-/// Draws, verifies and simulates runbooks for remote callers.
+/// Verifies and simulates runbooks for remote callers.
 extension ControlService {
-    package func graph(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> StepGraph {
-        let drawing = PlanDrawing(of: try await self.plan(of: subject, as: principal))
-        return StepGraph(
-            nodes: drawing.rows.map {
-                GraphNode(
-                    id: $0.id,
-                    name: $0.name,
-                    title: $0.title,
-                    kind: $0.kind,
-                    isMutating: $0.isMutating,
-                    depth: $0.depth,
-                    section: $0.section,
-                    phases: $0.phases.isEmpty ? nil : $0.phases,
-                    remarks: $0.remarks.isEmpty ? nil : $0.remarks
-                )
-            },
-            edges: drawing.edges.map { GraphEdge(from: $0.from, to: $0.to, label: $0.label, isFailure: $0.isFailure) }
-        )
-    }
-
     package func properties(
         of subject: AnalysisSubject,
         as principal: Principal
@@ -70,15 +49,6 @@ extension ControlService {
 
     private var analysisMemoryBytes: Int {
         AnalysisProcess.memoryBytes(daemonLimit: self.configuration.memoryLimitBytes)
-    }
-
-    /// Returns the plan alone, for which a runbook needs no cluster or parameters.
-    private func plan(of subject: AnalysisSubject, as principal: Principal) async throws(ControlFailure) -> Plan {
-        guard case .runbook(let name, _) = subject else {
-            return try await self.input(of: subject, as: principal).plan
-        }
-        try principal.require(.read, on: name, in: .anyCluster)
-        return try self.copies(of: name)[0].plan
     }
 
     private func input(

@@ -130,6 +130,13 @@ extension ControlService {
             secrets: order.secrets
         )
         try principal.require(.start, on: order.plan.runbook, inEach: configuration.clusterNames(of: binding))
+        if let confirmed = order.confirmation, confirmed != order.preview(in: configuration, for: principal).digest {
+            throw ControlFailure(
+                .conflict,
+                "the runbook, its parameters or its nodes have changed since the plan was shown",
+                help: "review the new plan, and confirm it"
+            )
+        }
         if binding.plan.isAdHoc {
             try principal.requireExec(inEach: configuration.clusterNames(of: binding))
         }

@@ -9,6 +9,7 @@ import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SystemIO
 
 /// Lists and describes runs for remote callers.
 extension ControlService {
@@ -50,6 +51,26 @@ extension ControlService {
                 withdrawn: try await self.credentials.withdrawnApprovals(in: view.machine)
             )
             return detail
+        }
+    }
+
+    package func chart(ofRun id: String, as principal: Principal) async throws(ControlFailure) -> RunChart? {
+        try principal.require(.read, on: nil)
+        return try await ControlFailure.describing { () -> RunChart? in
+            let summary = try await self.store.findRun(id)
+            try principal.require(.read, on: summary.runbook, inEach: try await self.entry(of: summary).clusters)
+            let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
+            let binding = view.machine.binding
+            var chart = view.log.chart(of: binding.plan, now: self.engine.clock.now.milliseconds)
+            // A node that has left the configuration has no page.
+            let known = Set(binding.inventory.nodes.map(\.name))
+            for cluster in self.configuration.clusters
+            where principal.may(.read, on: Self.nodesResource, in: .cluster(cluster.clusterName)) {
+                for node in cluster.nodes where known.contains(node.name) {
+                    chart?.clustersByNode[node.name.text] = cluster.clusterName
+                }
+            }
+            return chart
         }
     }
 

@@ -58,7 +58,15 @@ extension ControlService {
             steps: preview.outline.map { StepOutline($0.step, in: binding.plan, phase: $0.phase) }
         )
         outline.description = binding.plan.description
+        let changing = preview.steps.filter { $0.state.action.acting?.effect.isMutating ?? false }
+        outline.hosts = Set(changing.flatMap { $0.targets?.candidates ?? [] }).sorted().map(\.text)
+        outline.confirmation = binding.digest
         return outline
+    }
+
+    package func outline(of runbook: String, as principal: Principal) async throws(ControlFailure) -> [OutlineItem] {
+        try principal.require(.read, on: runbook, in: .anyCluster)
+        return try self.copies(of: runbook)[0].plan.outline
     }
 
     /// Binds a runbook for a preview, if the caller may read it in each cluster that it selects from.
@@ -69,13 +77,7 @@ extension ControlService {
     ) throws(ControlFailure) -> RunBinding {
         try principal.require(.read, on: runbook, in: .anyCluster)
         let (order, configuration) = (try self.order(runbook, options), self.configuration)
-        let binding = RunBinding(
-            run: "plan",
-            plan: order.plan,
-            parameters: order.parameters,
-            inventory: try configuration.cluster(named: order.cluster).inventory(for: order.plan),
-            requestedBy: principal.name
-        )
+        let binding = order.preview(in: try configuration.cluster(named: order.cluster), for: principal)
         try principal.require(.read, on: runbook, inEach: configuration.clusterNames(of: binding))
         if let problem = binding.plan.problem(withNodesIn: binding.parameters, binding.inventory) {
             throw ControlFailure(.invalid, problem)
@@ -229,6 +231,20 @@ extension ControlService {
         )
         order.cluster = options.cluster ?? clusters.first
         order.isStepwise = options.step ?? false
+        order.confirmation = options.confirmation
         return order
+    }
+}
+
+extension ManualRunOrder {
+    /// Binds the order for a preview in one cluster.
+    func preview(in configuration: SelfhealConfiguration, for principal: Principal) -> RunBinding {
+        RunBinding(
+            run: "plan",
+            plan: self.plan,
+            parameters: self.parameters,
+            inventory: configuration.inventory(for: self.plan),
+            requestedBy: principal.name
+        )
     }
 }

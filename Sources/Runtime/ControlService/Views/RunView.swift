@@ -25,6 +25,7 @@ struct RunView: Sendable {
     private(set) var eventCount = 0
     /// The point at which the journal contradicts the plan, if it does.
     private(set) var problem: String?
+    private(set) var log = StepLog()
     private var timeline: Timeline
     private var lines: [Timeline.Line] = []
     private var steps: [String: String] = [:]
@@ -61,6 +62,7 @@ struct RunView: Sendable {
 
     private mutating func note(_ event: RunEvent, causing effects: [RunEffect]) {
         self.lines += self.timeline.lines(for: event)
+        self.log.record(event, causing: effects, isPaused: self.machine.pause != nil)
         switch event {
         case .began(let id, _):
             self.begun.append(id)

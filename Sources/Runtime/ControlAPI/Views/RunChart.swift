@@ -1,0 +1,131 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// The steps of a run over time, and its loops by element; times are Unix milliseconds.
+package struct RunChart: Hashable, Sendable {
+    /// The use of a stretch of time; of several at once, the first counts for the run.
+    package enum Activity: String, Hashable, Sendable, CaseIterable {
+        case work
+        /// An approval, a manual step, a pause, or a command in doubt.
+        case people
+        /// A `pause` or a `wait`.
+        case waiting
+        /// The time between an engine's last record and the resumption.
+        case interrupted
+    }
+
+    package struct Span: Hashable, Sendable {
+        package var activity: Activity
+        package var start: Int64
+        package var end: Int64
+
+        package init(_ activity: Activity, start: Int64, end: Int64) {
+            self.activity = activity
+            self.start = start
+            self.end = end
+        }
+    }
+
+    /// A phase, or a step with all its visits.
+    package struct Row: Hashable, Sendable {
+        package var title: String
+        package var depth: Int
+        /// An outcome, `running` or a reason for waiting; `nil` for a phase, and for a step that only some iterations completed.
+        package var state: String?
+        /// The answer of a condition, or a count such as `2 of 3`.
+        package var note: String?
+        package var isPhase = false
+        /// Whether the following rows are its parts.
+        package var isGroup = false
+        package var isMutating = false
+        package var isInLoop = false
+        package var spans: [Span] = []
+        /// The time during which at least one visit was in progress.
+        package var milliseconds: Int64 = 0
+
+        package init(title: String, depth: Int) {
+            self.title = title
+            self.depth = depth
+        }
+    }
+
+    /// One iteration of a loop.
+    package struct Element: Hashable, Sendable {
+        package var name: String
+        /// The position in the loop, counted from one.
+        package var number: Int
+        /// `done`, `running`, `failed`, `stopped` or `undone`.
+        package var state: String
+        /// The state of each of the loop's steps, or `nil` where it has not run.
+        package var cells: [Cell?]
+
+        package init(name: String, number: Int, state: String, cells: [Cell?]) {
+            self.name = name
+            self.number = number
+            self.state = state
+            self.cells = cells
+        }
+    }
+
+    package struct Cell: Hashable, Sendable {
+        package var state: String
+        package var milliseconds: Int64
+
+        package init(state: String, milliseconds: Int64) {
+            self.state = state
+            self.milliseconds = milliseconds
+        }
+    }
+
+    /// One visit of a loop that is not inside another.
+    package struct Loop: Hashable, Sendable {
+        package var title: String
+        package var steps: [String] = []
+        /// The positions of the steps that change something.
+        package var mutatingSteps: Set<Int> = []
+        /// The iterations that began; of a long loop, those that are not done and the latest.
+        package var elements: [Element] = []
+        /// The number of iterations in each state, also of those that are not listed.
+        package var counts: [String: Int] = [:]
+        /// The number of iterations that the retried run had completed.
+        package var reused = 0
+        /// The number of elements; `nil` in runs of the first release.
+        package var total: Int?
+
+        package init(title: String) {
+            self.title = title
+        }
+    }
+
+    /// The step at which a run went wrong.
+    package struct Failure: Hashable, Sendable {
+        package var step: String
+        /// The step's title, with its iteration.
+        package var title: String
+        package var state: String
+
+        package init(step: String, title: String, state: String) {
+            self.step = step
+            self.title = title
+            self.state = state
+        }
+    }
+
+    package var start: Int64
+    /// The run's end, or the present time.
+    package var end: Int64
+    /// The parts of the time from `start` to `end`, which add up to it.
+    package var totals: [Activity: Int64] = [:]
+    package var rows: [Row] = []
+    package var omittedRows = 0
+    package var loops: [Loop] = []
+    package var omittedLoops = 0
+    package var failure: Failure?
+    /// The cluster of each node of the run whose page the caller may read.
+    package var clustersByNode: [String: String] = [:]
+
+    package init(start: Int64, end: Int64) {
+        self.start = start
+        self.end = end
+    }
+}

@@ -1,0 +1,188 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Summarizes the visits as one row for each phase and step, however often a step ran.
+extension StepLog {
+    private static let rowLimit = 200
+    /// Gaps shorter than this fraction of the run are closed, which bounds the number of spans in a row.
+    private static let resolution: Int64 = 250
+
+    /// A phase or a step, with the positions of its visits and of its parts.
+    private struct Branch {
+        let title: String
+        let isPhase: Bool
+        var visits: [Int] = []
+        var parts: [Int] = []
+    }
+
+    /// Returns `nil` if the run has not started.
+    func chart(of plan: Plan, now: Int64) -> RunChart? {
+        guard let period = self.period else {
+            return nil
+        }
+        var chart = RunChart(start: period.start, end: self.outcome == nil ? max(now, period.end) : period.end)
+        chart.totals = self.totals
+        chart.totals[self.activity, default: 0] += chart.end - period.end
+        let rows = self.rows(from: chart.start, to: chart.end)
+        (chart.rows, chart.omittedRows) = (Array(rows.suffix(Self.rowLimit)), max(0, rows.count - Self.rowLimit))
+        (chart.loops, chart.omittedLoops) = self.loops(of: plan, until: chart.end)
+        chart.failure = self.failedVisit.map { visit in
+            let title = [visit.title, visit.label.iteration].compactMap { $0 }.joined(separator: " · ")
+            return RunChart.Failure(step: visit.label.key.text, title: title, state: visit.state)
+        }
+        return chart
+    }
+
+    // MARK: Rows
+
+    /// The phases and steps as a tree, whose root is the first.
+    private var branches: [Branch] {
+        var branches = [Branch(title: "", isPhase: true)]
+        var known: [String: Int] = [:]
+        var homes: [Int] = []
+        func branch(_ name: String, _ title: String, isPhase: Bool, under parent: Int) -> Int {
+            if let index = known["\(parent) \(name)"] {
+                return index
+            }
+            known["\(parent) \(name)"] = branches.count
+            branches[parent].parts.append(branches.count)
+            branches.append(Branch(title: title, isPhase: isPhase))
+            return branches.count - 1
+        }
+        for (index, visit) in self.visits.enumerated() {
+            let (state, owner) = (visit.label.state, visit.owner.map { homes[$0] } ?? 0)
+            var home = visit.isNested ? owner : 0
+            if visit.isWritten, visit.hasFailed || !["set", "finish"].contains(state.action.verb) {
+                for phase in [visit.label.role.heading].compactMap({ $0 }) + (state.phases ?? []) {
+                    home = branch("phase \(phase)", phase, isPhase: true, under: home)
+                    branches[home].visits.append(index)
+                }
+                let name =
+                    "\(owner) \(visit.label.role.rawValue) \(state.place.line) \(state.place.column) \(state.step)"
+                home = branch(name, visit.title, isPhase: false, under: home)
+                branches[home].visits.append(index)
+            }
+            homes.append(home)
+        }
+        return branches
+    }
+
+    private func rows(from start: Int64, to end: Int64) -> [RunChart.Row] {
+        let (branches, gap) = (self.branches, (end - start) / Self.resolution)
+        func rows(under parent: Int, depth: Int) -> [RunChart.Row] {
+            branches[parent].parts.flatMap { index -> [RunChart.Row] in
+                let (branch, visits) = (branches[index], branches[index].visits.map { self.visits[$0] })
+                var row = RunChart.Row(title: branch.title, depth: depth)
+                (row.isPhase, row.isGroup) = (branch.isPhase, !branch.parts.isEmpty)
+                let whole = visits.map { RunChart.Span(.work, start: $0.start, end: $0.end ?? end) }
+                row.milliseconds = Self.merged(whole, gap: 0).reduce(0) { $0 + $1.end - $1.start }
+                row.spans = Self.merged(row.isGroup ? whole : visits.flatMap { $0.spans(until: end) }, gap: gap)
+                if !branch.isPhase {
+                    self.describe(visits, in: &row)
+                }
+                return [row] + rows(under: index, depth: depth + 1)
+            }
+        }
+        return rows(under: 0, depth: 0)
+    }
+
+    /// Sets the state of a step, which in a loop is `succeeded` only if that holds for every element.
+    private func describe(_ visits: [Visit], in row: inout RunChart.Row) {
+        guard let last = visits.last else {
+            return
+        }
+        row.isMutating = last.label.state.action.acting?.effect.isMutating ?? false
+        row.isInLoop = last.isInLoop
+        guard last.isInLoop else {
+            row.state = last.state
+            row.note = visits.count > 1 ? "\(visits.count) times" : last.outcome == .succeeded ? last.answer : nil
+            return
+        }
+        var latest: [[Int?]: Visit] = [:]
+        for visit in visits {
+            latest[[visit.owner, visit.element]] = visit
+        }
+        let results = latest.values.sorted { ($0.start, $0.label.key) < ($1.start, $1.label.key) }
+        let succeeded = results.count { $0.outcome == .succeeded }
+        let isOneLoop = results.allSatisfy { $0.owner == last.owner }
+        let isInnerLoop = last.owner.map { self.visits[$0].isInLoop } ?? false
+        let total = isOneLoop && !isInnerLoop ? last.iteration?.total : nil
+        let notable = results.last { $0.end == nil } ?? results.last { $0.hasFailed }
+        let reused = last.owner.map { self.visits[$0].reused } ?? 0
+        row.state = notable?.state ?? (succeeded + reused == total ? "succeeded" : nil)
+        row.note = total.map { "\(succeeded) of \($0)" } ?? (succeeded > 0 ? succeeded.counted("time") : nil)
+    }
+
+    /// Joins the spans of each activity that overlap or are at most `gap` apart.
+    static func merged(_ spans: [RunChart.Span], gap: Int64) -> [RunChart.Span] {
+        RunChart.Activity.allCases.flatMap { activity -> [RunChart.Span] in
+            var merged: [RunChart.Span] = []
+            for span in spans.filter({ $0.activity == activity }).sorted(by: { $0.start < $1.start }) {
+                if let last = merged.last, span.start <= last.end + gap {
+                    merged[merged.count - 1].end = max(last.end, span.end)
+                } else {
+                    merged.append(span)
+                }
+            }
+            return merged
+        }
+    }
+
+    // MARK: The failure
+
+    /// The innermost step whose failure ended the run, but not one that the run recovered from.
+    private var failedVisit: Visit? {
+        guard self.outcome?.isEarly == true else {
+            return nil
+        }
+        let outermost = self.visits.indices.filter { !self.visits[$0].isNested && self.visits[$0].isWritten }
+        // A runbook may report a failure before it ends.
+        let decisive = outermost.last { index in
+            let visit = self.visits[index]
+            let isEnding = ["notify", "finish", "set"].contains(visit.label.state.action.verb)
+            return visit.label.role == .main && (!isEnding || visit.hasFailed && index == outermost.last)
+        }
+        let later = outermost.first { index in
+            let visit = self.visits[index]
+            return index > (decisive ?? -1) && visit.hasFailed && visit.label.state.action.verb != "notify"
+        }
+        guard var index = decisive.flatMap({ self.visits[$0].hasFailed ? $0 : nil }) ?? later else {
+            return nil
+        }
+        while true {
+            let inside = self.visits.indices.filter {
+                self.visits[$0].owner == index && self.visits[$0].isNested && self.visits[$0].hasFailed
+            }
+            let own = inside.last { !self.visits[$0].isReversal && self.visits[$0].label.role.heading == nil }
+            guard let next = own ?? inside.last else {
+                return self.visits[index]
+            }
+            index = next
+        }
+    }
+}
+
+extension StepLog.Visit {
+    /// The element and the length of its loop, from a label such as `web2 (2 of 3)`.
+    var iteration: (name: String, total: Int)? {
+        guard let text = self.label.iteration, let bracket = text.lastIndex(of: "("),
+            let total = text[bracket...].dropLast().split(separator: " ").last.flatMap({ Int($0) })
+        else {
+            return nil
+        }
+        return (String(text[..<bracket].dropLast()), total)
+    }
+
+    fileprivate func spans(until now: Int64) -> [RunChart.Span] {
+        let end = self.end ?? now
+        let ends = self.activities.dropFirst().map { $0.at } + [end]
+        let spans = zip(self.activities, ends).map { RunChart.Span($0.activity, start: $0.at, end: $1) }
+        let lasting = spans.filter { $0.end > $0.start }
+        return lasting.isEmpty ? [RunChart.Span(spans.last?.activity ?? .work, start: self.start, end: end)] : lasting
+    }
+}

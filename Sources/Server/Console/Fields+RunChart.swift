@@ -1,0 +1,109 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunVocabulary
+
+/// The values of a run's time axis and of the grids of its loops.
+extension Fields {
+    private static let activityNames: [RunChart.Activity: String] = [
+        .work: "Work", .people: "Waiting for people", .waiting: "Pauses and waits", .interrupted: "Not observed",
+    ]
+    private static let stepSymbols = [
+        "succeeded": "✓", "yes": "◆", "no": "◇", "skipped": "–", "running": "▶", "failed": "✗", "timed_out": "✗",
+        "refused": "✗", "in_doubt": "?", "cancelled": "■", "interrupted": "■",
+    ]
+    /// The states of iterations, in the order of a loop's progress bar.
+    private static let iterationTones = [
+        ("done", "good"), ("undone", "plain"), ("failed", "bad"), ("stopped", "warn"), ("running", "busy"),
+    ]
+    /// The deepest indentation that the style sheet has.
+    private static let maxStepDepth = 4
+
+    init(axisOf chart: RunChart) {
+        let axis = StepAxis(start: chart.start, end: chart.end)
+        let legend = RunChart.Activity.allCases.filter { chart.totals[$0, default: 0] > 0 }.map { activity -> Fields in
+            [
+                "activity": activity.rawValue, "name": Self.activityNames[activity],
+                "total": Fields.duration(chart.totals[activity]),
+            ]
+        }
+        self = [
+            "legend": legend, "omittedRows": chart.omittedRows > 0 ? chart.omittedRows.counted("earlier row") : nil,
+            "ticks": axis.ticks.map { tick -> Fields in ["x": StepAxis.percent(tick.x), "label": tick.label] },
+            "rows": chart.rows.map { Self.fields(of: $0, on: axis, since: chart.start) },
+        ]
+    }
+
+    private static func fields(of row: RunChart.Row, on axis: StepAxis, since origin: Int64) -> Fields {
+        let status = row.state.map { Fields.stepState($0) }
+        let hasFailed = row.state.flatMap { Self.stepSymbols[$0] } == "✗" && !row.isInLoop
+        let bars = row.spans.map { span -> Fields in
+            let bar = axis.bar(from: span.start, to: span.end)
+            return [
+                "x": StepAxis.percent(bar.x), "width": StepAxis.percent(bar.width),
+                "activity": row.isGroup
+                    ? "group" : hasFailed && span.activity == .work ? "fault" : span.activity.rawValue,
+            ]
+        }
+        let uses = RunChart.Activity.allCases.filter { use in !row.isGroup && row.spans.contains { $0.activity == use }
+        }
+        let begin = Milliseconds((row.spans.map(\.start).min() ?? origin) - origin).rounded
+        let word = row.state == "succeeded" ? nil : row.state?.replacing("_", with: " ")
+        return [
+            "title": row.title.printable, "depth": min(row.depth, Self.maxStepDepth), "isPhase": row.isPhase,
+            "status": status, "word": word, "note": row.note, "bars": bars,
+            "took": row.milliseconds > 0 ? Fields.duration(row.milliseconds) : nil,
+            "alternative": (["Begins after \(begin)"] + uses.compactMap { Self.activityNames[$0] })
+                .joined(separator: ". "),
+        ]
+    }
+
+    /// A step's state with a symbol, so that colour is not the only signal.
+    static func stepState(_ name: String) -> Fields {
+        var fields = Fields.state(name)
+        fields["symbol"] = Self.stepSymbols[name] ?? "‖"
+        return fields
+    }
+
+    /// A name, with the address of its page if it is a node.
+    static func nodeLink(_ name: String, in chart: RunChart?) -> Fields {
+        let address = chart?.clustersByNode[name].map { "nodes/\(name.percentEncoded)?cluster=\($0.percentEncoded)" }
+        return ["name": name.printable, "address": address]
+    }
+
+    init(_ loop: RunChart.Loop, in chart: RunChart) {
+        let begun = loop.counts.values.reduce(0, +)
+        let total = max(loop.total ?? 0, begun + loop.reused)
+        var (parts, passed) = ([Fields](), 0)
+        var remarks = loop.reused > 0 ? ["\(loop.reused) of them in the earlier run"] : []
+        for (state, tone) in Self.iterationTones {
+            let count = loop.counts[state, default: 0] + (state == "done" ? loop.reused : 0)
+            guard count > 0 else { continue }
+            let bar = StepAxis(start: 0, end: Int64(total)).bar(from: Int64(passed), to: Int64(passed + count))
+            parts.append(["x": StepAxis.percent(bar.x), "width": StepAxis.percent(bar.width), "tone": tone])
+            remarks += state == "done" ? [] : ["\(count) \(state)"]
+            passed += count
+        }
+        remarks += total > passed ? ["\(total - passed) not started"] : []
+        let done = loop.counts["done", default: 0] + loop.reused
+        let elements = loop.elements.map { element -> Fields in
+            let cells = element.cells.map { cell -> Fields in
+                let isTimed = cell?.state == "succeeded"
+                return [
+                    "status": cell.map { Fields.stepState($0.state) },
+                    "took": isTimed ? Fields.duration(cell?.milliseconds) : nil,
+                ]
+            }
+            return [
+                "node": Fields.nodeLink(element.name, in: chart), "cells": cells,
+                "position": "\(element.number)" + (loop.total.map { " of \($0)" } ?? ""),
+            ]
+        }
+        self = [
+            "title": loop.title.printable, "progress": "\(done)\(loop.total.map { " of \($0)" } ?? "") done",
+            "remarks": remarks.joined(separator: " · "), "parts": parts, "columns": loop.steps.map(\.printable),
+            "elements": elements, "unlisted": begun > elements.count ? begun - elements.count : nil,
+        ]
+    }
+}
