@@ -539,7 +539,10 @@ let package = Package(
                 "SelfhealConfiguration",
             ]
         ),
-        tests("WebTests", ["CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "TestSupport", "selfheal"]),
+        tests(
+            "WebTests",
+            ["Console", "CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "TestSupport", "selfheal"]
+        ),
         tests("IntegrationTests", ["LabBrokers", "SSHClient", "TestSupport", "selfheal"]),
         tests(
             "LanguageServerTests",
