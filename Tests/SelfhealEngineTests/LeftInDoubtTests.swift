@@ -125,6 +125,10 @@ private final class SettlementRecorder: AttachedDaemon, AttachedMonitor {
     var scope: MonitorScope { .main }
     var clusterKeys: [String?] { [nil] }
 
+    var observedPeriod: ObservedPeriod? { nil }
+
+    func readings(of node: NodeName) -> [String: NodeReading] { [:] }
+    func triggers() async -> [TriggerStatus] { [] }
     func nextRun() -> RunID { "none" }
     func unmatchedEvents(for runbook: String?) -> [String] { [] }
     func warn(event: String, _ message: String) {}

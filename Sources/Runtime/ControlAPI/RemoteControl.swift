@@ -33,6 +33,12 @@ package protocol RemoteControl: ControlAPI, AccessRecorder {
     /// Returns the open problems and the state of one cluster, or of all for `nil`.
     func status(of cluster: String?, as principal: Principal) async throws(ControlFailure) -> StatusReport
     func nodes(as principal: Principal) async throws(ControlFailure) -> [NodeStatus]
+    /// Returns a node with its stored history, without contacting it.
+    func node(_ name: String, as principal: Principal) async throws(ControlFailure) -> NodeDetail
+    /// Checks a node now.
+    func diagnose(node name: String, as principal: Principal) async throws(ControlFailure) -> DiagnosisDetail
+    func quorums(as principal: Principal) async throws(ControlFailure) -> [QuorumEntry]
+    func triggers(as principal: Principal) async throws(ControlFailure) -> TriggerReport
     func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus]
     func channels(as principal: Principal) async throws(ControlFailure) -> [ChannelHealth]
     func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry]

@@ -5,13 +5,13 @@ import ControlAPI
 import HTTPService
 import RunVocabulary
 
-/// Starts and ends maintenance from the overview.
+/// Starts and ends maintenance from the overview or a node's page.
 extension Console {
     static func fields(of hold: HoldEntry) -> Fields {
         [
             "text": hold.text.printable, "nodes": hold.nodes.joined(separator: " "), "runbook": hold.runbook,
             "cluster": hold.cluster, "run": hold.run, "since": Fields.time(hold.since), "isEndable": hold.isEndable,
-            "tone": hold.state == "lapsed" ? "bad" : "busy",
+            "tone": hold.state == "lapsed" ? "bad" : "held",
         ]
     }
 
@@ -22,12 +22,17 @@ extension Console {
             reason: try visit.form.required("reason")
         )
         _ = try await self.control.perform(.maintenance(.start(start)), as: visit.principal)
-        return visit.redirect(to: "")
+        return visit.redirect(to: Self.origin(of: visit.form))
     }
 
     func endMaintenance(_ visit: Visit) async throws -> HTTPAnswer {
         _ = try await self.control.perform(.maintenance(.end(try Self.subject(of: visit.form))), as: visit.principal)
-        return visit.redirect(to: "")
+        return visit.redirect(to: Self.origin(of: visit.form))
+    }
+
+    /// Returns the address of the page that has sent a form.
+    private static func origin(of form: Form) -> String {
+        form["page"].map { Fields.address(ofNode: $0) } ?? ""
     }
 
     /// Reads a form whose field `nodes` has names, or labels as `KEY=VALUE`.

@@ -11,26 +11,31 @@ extension Console {
     /// The number of runs in each list of the overview.
     private static let listLimit = 100
     private static let recentLimit = 8
-    /// The number of nodes in one state above which their names are folded.
-    private static let unfoldedLimit = 24
-    private static let healthOrder = ["down", "unknown", "up", "unmonitored"]
+    /// The number of problems that are shown without a click.
+    private static let unfoldedLimit = 6
+    private static let searchLimit = 200
+    /// The states of the runs that wait for an operator.
+    static let urgentStates = [
+        "waiting_for_approval", "waiting_for_answer", "paused", "in_doubt", "ended_in_doubt", "stopped",
+    ]
 
     func overview(_ visit: Visit) async throws -> HTTPAnswer {
-        let principal = visit.principal
+        let (principal, search) = (visit.principal, visit[query: "nodes"])
+        guard (search?.utf8.count ?? 0) <= Self.searchLimit else {
+            throw ControlFailure(.invalid, "the search for nodes has more than \(Self.searchLimit) bytes; shorten it")
+        }
         func runs(_ state: String?, limit: Int = Self.listLimit) async throws -> [RunEntry] {
             try await self.control.runs(RunQuery(state: state, limit: limit), as: principal).runs
         }
         // Each state is read separately, so that many running runs cannot hide one that waits.
         var urgent: [RunEntry] = []
-        for state in ["waiting_for_approval", "waiting_for_answer", "paused", "in_doubt", "ended_in_doubt", "stopped"] {
+        for state in Self.urgentStates {
             urgent += try await runs(state)
         }
         let active = try await runs("unfinished")
         let recent = try await runs(nil, limit: Self.recentLimit).filter { $0.outcome != nil }
-        let nodes =
-            principal.may(.read, on: "nodes", in: .anyCluster) ? try await self.control.nodes(as: principal) : []
-        let clusters = Set(nodes.map(\.cluster)).sorted()
-        let freezes = try await self.control.freezes(as: principal).map { freeze -> Fields in
+        let status = try await self.control.status(of: nil, as: principal)
+        let freezes = status.freezes.map { freeze -> Fields in
             [
                 "cluster": freeze.cluster, "by": freeze.by, "reason": freeze.reason.printable,
                 "since": Fields.time(freeze.since),
@@ -40,74 +45,62 @@ extension Console {
         let channels = try await self.control.channels(as: principal).compactMap { channel -> Fields? in
             channel.warning.map { ["name": channel.name.printable, "warning": $0.printable] }
         }
-        let status = try await self.control.status(of: nil, as: principal)
-        let problems = status.problems.prefix(Self.listLimit).map { Self.fields(of: $0) }
-        let count =
-            urgent.count
-            + status.problems.count { problem in
-                problem.state == "needs_operator" && !urgent.contains { $0.run == problem.run }
-            }
+        let (problems, omitted, count) = Self.problems(in: status, urgent: urgent)
+        let triggers = try await self.control.triggers(as: principal)
+        let mayReadNodes = principal.may(.read, on: "nodes", in: .anyCluster)
+        let folded = Array(problems.dropFirst(Self.unfoldedLimit))
         let fields: Fields = [
-            "problems": problems, "isCalm": urgent.isEmpty && problems.isEmpty,
-            "isOverview": true, "urgent": urgent.map { Fields($0) }, "active": Self.table(active),
-            "recent": Self.table(recent), "channels": channels,
-            "groups": Self.groups(of: nodes), "freezes": freezes, "why": await self.explanation(for: principal),
+            "isOverview": true, "problems": Array(problems.prefix(Self.unfoldedLimit)), "folded": folded,
+            "foldedCount": folded.isEmpty ? nil : (folded.count + omitted).counted("more problem"),
+            "omittedProblems": omitted > 0 ? omitted : nil, "isCalm": problems.isEmpty,
+            "active": active.isEmpty ? nil : Self.table(active), "recent": Self.table(recent), "channels": channels,
+            "maps": mayReadNodes ? try await self.maps(for: principal, search: search) : [],
+            "mayReadNodes": mayReadNodes, "search": search?.printable, "freezes": freezes,
+            "triggers": Fields.triggers(triggers.runbooks), "hasTriggers": !triggers.runbooks.isEmpty,
+            "unmatched": triggers.unmatched.map(\.printable),
             "holds": status.holds.map { Self.fields(of: $0) }, "mayMaintain": principal.may(.maintain, on: nil),
             "mayFreeze": principal.may(.freeze, on: nil),
             "mayFreezeAll": principal.may(.freeze, on: Permission.everything),
-            "freezable": clusters.filter { principal.may(.freeze, on: $0) },
+            "freezable": status.nodes.map(\.cluster).filter { principal.may(.freeze, on: $0) },
         ]
         return visit.page(
             "overview",
             title: count == 0 ? "Overview" : "(\(count)) Overview",
             fields,
-            live: ""
+            live: search.map { "?nodes=\($0.percentEncoded)" } ?? ""
         )
     }
 
-    private static func fields(of problem: ProblemEntry) -> Fields {
-        [
-            "id": problem.id, "summary": problem.summary.printable,
-            "detail": problem.detail.isEmpty ? nil : problem.detail.printable,
-            "runbook": problem.source == "run" ? nil : problem.runbook, "cluster": problem.cluster, "run": problem.run,
-            "since": Fields.time(problem.since), "isClosable": problem.isClosable,
-            "tone": problem.state == "needs_operator" ? "bad" : "busy",
-        ]
+    /// Lists the waiting runs, each with its problem if it has one, and then the other problems.
+    private static func problems(
+        in status: StatusReport,
+        urgent: [RunEntry]
+    ) -> (shown: [Fields], omitted: Int, needingOperator: Int) {
+        var others = status.problems
+        var shown: [Fields] = []
+        for run in urgent {
+            let problem = others.firstIndex { $0.run == run.run }.map { others.remove(at: $0) }
+            shown.append(problem.map { Fields(problem: $0, waiting: run) } ?? Fields(waiting: run))
+        }
+        shown += others.prefix(self.listLimit).map { Fields(problem: $0, waiting: nil) }
+        return (
+            shown, max(others.count - self.listLimit, 0) + status.omittedProblems,
+            urgent.count + others.count { $0.state == "needs_operator" }
+        )
+    }
+
+    private func maps(for principal: Principal, search: String?) async throws -> [Fields] {
+        let all = try await self.control.nodes(as: principal)
+        let quorums = try await self.control.quorums(as: principal)
+        let nodes = search.map { NodeMap.search(all, for: $0) } ?? all
+        return Dictionary(grouping: nodes, by: \.cluster).sorted { $0.key < $1.key }.map { cluster, nodes in
+            Fields(cluster: cluster, nodes: nodes, quorums: quorums.filter { $0.cluster == cluster }, search: search)
+        }
     }
 
     /// The values of the template `run-table`.
     static func table(_ runs: [RunEntry]) -> Fields {
         ["hasRuns": !runs.isEmpty, "runs": runs.map { Fields($0) }]
-    }
-
-    /// Returns why each trigger is pending or suppressed, or the reason that the caller cannot see that.
-    private func explanation(for principal: Principal) async -> String {
-        do {
-            return try await self.control.perform(.why(runbook: nil), as: principal).text.printableLines
-        } catch {
-            return error.detail
-        }
-    }
-
-    /// Groups nodes by cluster and datacenter, with unhealthy nodes first.
-    private static func groups(of nodes: [NodeStatus]) -> [Fields] {
-        let groups = Dictionary(grouping: nodes) { [$0.cluster, $0.datacenter] }
-        return groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { key, nodes in
-            let byHealth = Dictionary(grouping: nodes, by: \.health)
-            let states = self.healthOrder.compactMap { health -> Fields? in
-                byHealth[health].map { nodes in
-                    let list = nodes.map { node -> Fields in
-                        ["name": node.name, "about": ([node.host] + node.roles).joined(separator: ", ")]
-                    }
-                    return [
-                        "count": nodes.count, "state": Fields.state(health), "nodes": list,
-                        "isLong": nodes.count > self.unfoldedLimit,
-                        "id": (key + [health]).joined(separator: "/").percentEncoded,
-                    ]
-                }
-            }
-            return ["cluster": key[0], "datacenter": key[1] == key[0] ? nil : key[1], "states": states]
-        }
     }
 
     func freeze(_ visit: Visit) async throws -> HTTPAnswer {

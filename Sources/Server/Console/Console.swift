@@ -58,6 +58,8 @@ package struct Console: Sendable {
             Route("GET", Self.callbackPath, .anyone) { try await self.returnFromProvider($0) },
             Route("POST", "/logout", .signedIn) { try await self.signOut($0) },
             Route("GET", "/", .permission(.read)) { try await self.overview($0) },
+            Route("GET", "/nodes/{node}", .permission(.read)) { try await self.nodePage($0) },
+            Route("POST", "/nodes/{node}", .permission(.read)) { try await self.nodePage($0, isDiagnosing: true) },
             Route("POST", "/freeze", .permission(.freeze)) { try await self.freeze($0) },
             Route("POST", "/unfreeze", .permission(.freeze)) { try await self.unfreeze($0) },
             Route("POST", "/maintenance/start", .permission(.maintain)) { try await self.startMaintenance($0) },

@@ -74,6 +74,9 @@ extension WebAPI {
             .get("/nodes", "listNodes", "The nodes and their health.", rule: .permission(.read)) {
                 try await control.nodes(as: $0.principal)
             },
+            .get("/nodes/{node}", "getNode", "A node with its facts and its last week.", rule: .permission(.read)) {
+                try await control.node($0[path: "node"], as: $0.principal)
+            },
             .get(
                 "/why",
                 "explain",

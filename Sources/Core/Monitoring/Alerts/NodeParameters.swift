@@ -150,7 +150,7 @@ extension Plan {
 }
 
 extension Selection {
-    fileprivate var nodeParameters: [String] {
+    var nodeParameters: [String] {
         (self.computedNodes ?? []).compactMap { $0.cel.soleExpression?.text.parameterName }
     }
 }

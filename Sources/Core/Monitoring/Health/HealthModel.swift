@@ -195,7 +195,7 @@ package struct HealthModel: Hashable, Sendable {
     /// Describes the reason for a node's health, or returns an empty string if it is serving.
     ///
     /// A node that answers but is not serving has no `problem` fact.
-    static func reason(in facts: [String: Fact]) -> String {
+    package static func reason(in facts: [String: Fact]) -> String {
         if case .string(let problem) = facts["problem"], !problem.isEmpty {
             return problem
         }

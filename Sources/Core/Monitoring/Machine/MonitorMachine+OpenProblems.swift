@@ -20,7 +20,7 @@ extension MonitorMachine {
                     key: problem.key,
                     severity: self.hasDownNode(problem) ? .critical : problem.severity,
                     since: problem.since,
-                    summary: problem.summary,
+                    summary: self.currentSummary(of: problem),
                     nodes: problem.nodes,
                     state: state,
                     detail: detail,

@@ -47,6 +47,17 @@ extension MonitorMachine {
         return key
     }
 
+    /// Returns a problem's summary; that of a firing names its nodes by their health now, and not when it fired.
+    func currentSummary(of problem: Problem) -> String {
+        guard problem.key.source == .trigger, problem.key.subject != Self.unknownSubject, !problem.nodes.isEmpty,
+            problem.nodes.allSatisfy({ self.health(of: $0) != nil })
+        else {
+            return problem.summary
+        }
+        let troubles = self.troubles(among: problem.nodes)
+        return troubles.isEmpty ? "Serving again: \(problem.nodes.abbreviatedList)" : troubles.droppingFinalPeriod
+    }
+
     func hasDownNode(_ problem: Problem) -> Bool {
         problem.nodes.contains { self.health(of: $0) == .down }
     }

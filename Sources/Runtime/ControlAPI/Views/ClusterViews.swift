@@ -12,6 +12,10 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var roles: [String]
     /// `up`, `down`, `unknown` or `unmonitored`.
     package var health: String
+    /// `true` while an operator or a run holds it.
+    package var isHeld: Bool?
+    /// `leader`, `controller` or `primary` if it is up and its latest probe says so.
+    package var leads: String?
 
     package init(name: String, cluster: String, datacenter: String, host: String, roles: [String], health: String) {
         self.name = name
@@ -29,6 +33,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
         case host = "host"
         case roles = "roles"
         case health = "health"
+        case isHeld = "is_held"
+        case leads = "leads"
     }
 }
 

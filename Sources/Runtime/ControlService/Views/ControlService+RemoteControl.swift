@@ -37,26 +37,6 @@ extension ControlService: RemoteControl {
         _ = try await ControlFailure.describing { try await self.credentials.remove(session, .session) }
     }
 
-    package func nodes(as principal: Principal) async throws(ControlFailure) -> [NodeStatus] {
-        try principal.require(.read, on: Self.nodesResource, in: .anyCluster)
-        let health = self.engine.daemon?.nodeHealth ?? [:]
-        let readable = self.configuration.clusters.filter {
-            principal.may(.read, on: Self.nodesResource, in: .cluster($0.clusterName))
-        }
-        return readable.flatMap { cluster in
-            cluster.nodes.map { node in
-                NodeStatus(
-                    name: node.name.text,
-                    cluster: cluster.clusterName,
-                    datacenter: node.datacenter,
-                    host: node.host,
-                    roles: node.roles,
-                    health: node.monitor == nil ? "unmonitored" : (health[node.name.text] ?? .unknown).rawValue
-                )
-            }
-        }
-    }
-
     package func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus] {
         try principal.require(.read, on: nil)
         return try await ControlFailure.describing { try await self.engine.activeFreezes() }.list.map {

@@ -78,26 +78,7 @@ extension ControlService {
         guard !self.engine.isDiagnosing(run) else {
             return DiagnosisDetail(at: nil, nodes: [], notes: [])
         }
-        guard let diagnosis = try await self.store.diagnosis(ofRun: run.text) else {
-            return nil
-        }
-        let nodes = diagnosis.nodes.map { findings in
-            DiagnosedNode(
-                node: findings.node,
-                status: findings.status,
-                causes: findings.causes.map {
-                    CauseDetail(
-                        rule: $0.rule,
-                        title: $0.title,
-                        score: $0.score,
-                        evidence: $0.evidence,
-                        recommendation: $0.recommendation
-                    )
-                },
-                unchecked: findings.unchecked.map(\.text)
-            )
-        }
-        return DiagnosisDetail(at: diagnosis.at.milliseconds, nodes: nodes, notes: diagnosis.notes)
+        return try await self.store.diagnosis(ofRun: run.text).map { DiagnosisDetail($0) }
     }
 
     func entry(of summary: RunSummary) async throws -> RunEntry {

@@ -53,7 +53,7 @@ extension Daemon {
         let (configuration, old) = (files.configuration, previous.configuration)
         await self.applyRemovals()
         self.metrics.watch(configuration.spanningInventory)
-        self.nodeHealthTable.watch(configuration.spanningInventory)
+        self.nodeHealthTable.watch(configuration.spanningInventory, at: self.now)
         // Check for lost nodes before any trigger is evaluated on the remaining ones.
         let loss = await self.compareNodes()
         for monitor in self.monitors {

@@ -202,6 +202,7 @@ package struct Daemon: Sendable {
             work.addTask { await self.pingHeartbeatURL() }
             work.addTask { await self.tick() }
             work.addTask { await self.pruneOldRuns() }
+            work.addTask { await self.recordNodeHistory() }
             work.addTask { await self.publishAuditCheckpoints() }
             work.addTask { await self.summarizeAnonymousAccesses() }
             work.addTask { await self.pruneAuditLog() }
@@ -287,6 +288,11 @@ extension Daemon: AttachedDaemon {
     package var attachedMonitors: [any AttachedMonitor] { self.monitors }
     package var loadedRunbooks: [LoadedRunbook] { self.mainMonitor.current.loaded }
     package var nodeHealth: [String: HealthModel.Health] { self.nodeHealthTable.all }
+    package var observedPeriod: ObservedPeriod? { self.nodeHealthTable.history.period }
+
+    package func readings(of node: NodeName) -> [String: NodeReading] {
+        self.nodeHealthTable.readings(of: node)
+    }
 
     package func nextRun() -> RunID {
         self.dependencies.nextRun()

@@ -16,6 +16,10 @@ extension ClusterMonitor: AttachedMonitor {
         await self.request(orIfStopped: nil) { .why(runbook, $0) }
     }
 
+    func triggers() async -> [TriggerStatus] {
+        await self.request(orIfStopped: []) { .triggers($0) }
+    }
+
     func admit(_ run: RunID) async -> String? {
         await self.request(orIfStopped: "the daemon is shutting down") { .admit(run, $0) }
     }
@@ -29,7 +33,7 @@ extension ClusterMonitor: AttachedMonitor {
     }
 
     func close(problem id: String, by person: PersonName, because reason: String) async -> String? {
-        let refusal = await self.request(orIfStopped: "the daemon is shutting down") {
+        let refusal: String? = await self.request(orIfStopped: "the daemon is shutting down") {
             .close(problem: id, by: person, because: reason, $0)
         }
         await self.problemWriter.flush()
@@ -38,7 +42,7 @@ extension ClusterMonitor: AttachedMonitor {
 
     /// Waits until the problems are stored as the events so far have left them.
     func flushProblems() async {
-        _ = await self.request(orIfStopped: nil) { .barrier($0) }
+        _ = await self.request(orIfStopped: String?.none) { .barrier($0) }
         await self.problemWriter.flush()
     }
 
@@ -68,10 +72,10 @@ extension ClusterMonitor: AttachedMonitor {
     }
 
     /// Returns the reply of the monitor's task, or `fallback` if the task has ended and will not reply.
-    private func request(
-        orIfStopped fallback: String?,
-        _ input: (CheckedContinuation<String?, Never>) -> Input
-    ) async -> String? {
+    private func request<Reply: Sendable>(
+        orIfStopped fallback: Reply,
+        _ input: (CheckedContinuation<Reply, Never>) -> Input
+    ) async -> Reply {
         await withCheckedContinuation { caller in
             if case .enqueued = self.inbox.yield(input(caller)) {
                 return

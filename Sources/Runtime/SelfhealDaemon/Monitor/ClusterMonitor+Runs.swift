@@ -50,6 +50,7 @@ extension ClusterMonitor {
                     self.about(run.text)
                 )
                 self.requestDiagnosis(of: binding)
+                self.nodeHealthTable.history.add(run, with: binding.parameters, in: binding.inventory, at: self.now)
             }
             await self.ended(run, of: name, outcome)
             self.logFailure(observer)

@@ -22,6 +22,7 @@ struct ClusterMonitor: Reporter {
     enum Input: Sendable {
         case event(MonitorEvent)
         case why(String?, CheckedContinuation<String?, Never>)
+        case triggers(CheckedContinuation<[TriggerStatus], Never>)
         /// A run's start is being approved.
         ///
         /// The reply is the reason that it cannot start, if any.
@@ -187,6 +188,7 @@ struct ClusterMonitor: Reporter {
                 case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
                 case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
+                case .triggers(let asker): asker.resume(returning: machine.triggerStatuses)
                 case .why(let runbook, let asker): asker.resume(returning: self.explain(machine, runbook))
                 }
             }
@@ -218,12 +220,20 @@ struct ClusterMonitor: Reporter {
             default: break
             }
         }
-        if case .healthChecked(let reports, _, _) = event, self.scope != .spanning {
+        switch event {
+        case .healthChecked(let reports, let monitor, _) where self.scope != .spanning:
             for report in reports {
-                if let node = report.target, let health = machine.health(of: node) {
-                    self.nodeHealthTable.set(health, of: node)
+                if let node = report.target {
+                    let reading = NodeReading(facts: report.facts, at: now)
+                    self.nodeHealthTable.set(machine.health(of: node), of: node, reading, by: monitor)
                 }
             }
+        case .holdsChanged(let holds, let moment) where self.scope == .main:
+            self.nodeHealthTable.history.add(holds, at: moment)
+        case .runChanged(let run, let node, _): self.nodeHealthTable.history.add(.run(run), of: node, at: now)
+        case .asked(let run, _, _, _, _, let parameters, _):
+            self.nodeHealthTable.history.add(run, with: parameters, in: self.configuration.inventory, at: now)
+        default: break
         }
     }
 

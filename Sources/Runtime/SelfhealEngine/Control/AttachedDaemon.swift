@@ -13,6 +13,10 @@ package protocol AttachedDaemon: Sendable {
     var loadedRunbooks: [LoadedRunbook] { get }
     /// The health of the nodes that have been probed, by name.
     var nodeHealth: [String: HealthModel.Health] { get }
+    /// The time for which this daemon has been monitoring all nodes, or `nil` before it has probed each.
+    var observedPeriod: ObservedPeriod? { get }
+    /// Returns the latest result of each of a node's monitors, by the monitor's name.
+    func readings(of node: NodeName) -> [String: NodeReading]
     func nextRun() -> RunID
     /// Describes the latest alerts and webhooks that matched nothing, for one runbook or for all.
     func unmatchedEvents(for runbook: String?) -> [String]
@@ -29,6 +33,8 @@ package protocol AttachedMonitor: Sendable {
     ///
     /// Returns `nil` for a runbook that is not watched, or if none is.
     func explain(_ runbook: String?) async -> String?
+    /// Returns the state of each watched runbook's triggers.
+    func triggers() async -> [TriggerStatus]
     /// Returns the reason that an approved run must not start, or `nil`.
     func admit(_ run: RunID) async -> String?
     /// The open problems, as of at most a second ago.

@@ -28,6 +28,12 @@ package enum StateKeys {
     /// The time, in Unix milliseconds, at which the store was last restored from a backup.
     static let restoredAt = StateKey<Int64>(rebuildableJSON: "restored at")
 
+    static let observedPeriods = StateKey<[ObservedPeriod]>(rebuildableJSON: "observed periods")
+
+    static func nodeHistory(_ bucket: Int) -> StateKey<NodeHistoryBucket> {
+        StateKey(rebuildableJSON: "node history \(bucket)")
+    }
+
     /// No host has this name, and the key is pruned with the run.
     static func historyLoss(ofRun run: String) -> StateKey<HistoryLoss> {
         StateKey(json: self.shortened(StoreSetting.prefix(ofRun: run) + "(history loss)", prefix: "history loss"))

@@ -1,0 +1,39 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+package import RunVocabulary
+
+/// The triggers of one watched runbook, and their current state.
+package struct TriggerStatus: Hashable, Sendable {
+    package let runbook: String
+    package let title: String
+    package let autonomy: String
+    package let triggers: [TriggerWords]
+    /// The latest decision, or `nil` before the first probe results.
+    package let decision: Decision?
+    package let isSilenced: Bool
+    /// The next scheduled time, the holds, and whatever else affects the next start.
+    package let outlook: String?
+    /// The unfinished runs.
+    package let runs: [RunID]
+}
+
+extension MonitorMachine {
+    /// The state of each watched runbook, critical ones first.
+    package var triggerStatuses: [TriggerStatus] {
+        self.runbooks.map { runbook in
+            let needsApproval = runbook.plan.autonomy == .automatic && runbook.objection != nil
+            return TriggerStatus(
+                runbook: runbook.name,
+                title: runbook.plan.title,
+                autonomy: needsApproval ? Autonomy.approve.rawValue : runbook.plan.autonomy.rawValue,
+                triggers: runbook.plan.triggerWords,
+                decision: self.decision(on: runbook.name),
+                isSilenced: self.held.silences[runbook.name] != nil,
+                outlook: self.outlook(of: runbook.name),
+                runs: self.unended(of: runbook.name).map(\.run)
+            )
+        }
+    }
+}

@@ -1,0 +1,40 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunVocabulary
+
+/// The values of the overview's table of triggers.
+extension Fields {
+    /// The states of a trigger, those that need attention first.
+    private static let triggerStates: [(name: String, word: String, tone: String)] = [
+        ("running", "run in progress", "busy"), ("refused", "refused", "bad"), ("held", "deferred", "warn"),
+        ("observed", "would have run", "warn"), ("holding", "pending", "warn"), ("unknown", "unknown", "warn"),
+        ("started", "has run", "plain"), ("silenced", "silenced", "held"), ("none", "no result yet", "plain"),
+        ("quiet", "quiet", "good"),
+    ]
+    private static let responses = ["automatic": "runs", "approve": "asks for approval", "observe": "only notifies"]
+
+    static func triggers(_ entries: [TriggerEntry]) -> [Fields] {
+        let places = entries.map { entry -> Int in
+            let name = entry.runs.isEmpty ? entry.state ?? "none" : "running"
+            return self.triggerStates.firstIndex { $0.name == name } ?? 0
+        }
+        return entries.indices.sorted { (places[$0], $0) < (places[$1], $1) }.map { index -> Fields in
+            let (entry, state) = (entries[index], self.triggerStates[places[index]])
+            let badge: Fields = ["word": state.word, "tone": state.tone]
+            let causes = entry.causes.map { cause -> Fields in
+                ["words": cause.words.printable, "expression": cause.expression?.printableLines]
+            }
+            return [
+                "id": "\(entry.cluster ?? "")/\(entry.runbook)".percentEncoded, "title": entry.title.printable,
+                "address": "runbooks/\(entry.runbook.percentEncoded)"
+                    + (entry.cluster.map { "?cluster=\($0.percentEncoded)" } ?? ""),
+                "cluster": entry.cluster, "response": self.responses[entry.autonomy], "state": badge,
+                "causes": causes, "reason": entry.reason?.printable, "outlook": entry.outlook?.printable,
+                "run": entry.runs.last, "isQuiet": state.name == "quiet",
+                "hasDetails": state.name == "quiet" || entry.causes.contains { $0.expression != nil },
+            ]
+        }
+    }
+}
