@@ -541,7 +541,10 @@ let package = Package(
         ),
         tests(
             "WebTests",
-            ["Console", "CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "TestSupport", "selfheal"]
+            [
+                "Console", "ControlAPI", "CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "TestSupport",
+                "selfheal",
+            ]
         ),
         tests("IntegrationTests", ["LabBrokers", "SSHClient", "TestSupport", "selfheal"]),
         tests(

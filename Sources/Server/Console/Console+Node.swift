@@ -17,7 +17,10 @@ extension Console {
         let detail = try await self.control.node(name, as: principal)
         let node = detail.node
         if let cluster = visit[query: "cluster"], cluster != node.cluster {
-            throw ControlFailure(.notFound, "\(name) is in the cluster \(node.cluster); remove 'cluster' from the address")
+            throw ControlFailure(
+                .notFound,
+                "\(name) is in the cluster \(node.cluster); remove 'cluster' from the address"
+            )
         }
         let status = try await self.control.status(of: nil, as: principal)
         let problems = status.problems.filter { $0.nodes.contains(name) }.map { problem -> Fields in

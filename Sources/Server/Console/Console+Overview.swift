@@ -48,13 +48,14 @@ extension Console {
         let (problems, omitted, count) = Self.problems(in: status, urgent: urgent)
         let triggers = try await self.control.triggers(as: principal)
         let mayReadNodes = principal.may(.read, on: "nodes", in: .anyCluster)
+        let maps = mayReadNodes ? try await self.maps(for: principal, search: search) : []
         let folded = Array(problems.dropFirst(Self.unfoldedLimit))
         let fields: Fields = [
             "isOverview": true, "problems": Array(problems.prefix(Self.unfoldedLimit)), "folded": folded,
             "foldedCount": folded.isEmpty ? nil : (folded.count + omitted).counted("more problem"),
             "omittedProblems": omitted > 0 ? omitted : nil, "isCalm": problems.isEmpty,
             "active": active.isEmpty ? nil : Self.table(active), "recent": Self.table(recent), "channels": channels,
-            "maps": mayReadNodes ? try await self.maps(for: principal, search: search) : [],
+            "maps": maps,
             "mayReadNodes": mayReadNodes, "search": search?.printable, "freezes": freezes,
             "triggers": Fields.triggers(triggers.runbooks), "hasTriggers": !triggers.runbooks.isEmpty,
             "unmatched": triggers.unmatched.map(\.printable),

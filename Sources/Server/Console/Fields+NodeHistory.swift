@@ -44,7 +44,8 @@ extension Fields {
         return ["rows": rows, "hasRows": !rows.isEmpty, "older": all.count > rows.count ? all.count - rows.count : nil]
     }
 
-    private static func strip(_ title: String, of node: NodeDetail, lasting length: Int64, ticks step: Int64) -> Fields {
+    private static func strip(_ title: String, of node: NodeDetail, lasting length: Int64, ticks step: Int64) -> Fields
+    {
         let strip = HealthStrip(lasting: length, until: node.at)
         func bar(_ place: HealthStrip.Bar, y: Int, height: Int, tone: Any?, _ text: String) -> Fields {
             [

@@ -63,7 +63,8 @@ extension Fields {
     private static func counts(of nodes: [NodeStatus]) -> [Fields] {
         let counts = self.healthOrder.map { health in (health, nodes.count { $0.health == health }) }
         return (counts + [("held", nodes.count { $0.isHeld == true })]).filter { $0.1 > 0 }.map {
-            word, count -> Fields in
+            word,
+            count -> Fields in
             ["count": count, "word": word, "tone": word == "held" ? word : Fields.state(word)["tone"]]
         }
     }

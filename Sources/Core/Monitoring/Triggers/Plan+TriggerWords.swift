@@ -61,6 +61,9 @@ extension PlanTrigger {
     }
 
     private static func tests(of node: String) -> [(text: String, words: String)] {
-        [("\(node).health=='down'", "is down"), ("!\(node).serving", "is not serving"), ("\(node).answered", "answers")]
+        [
+            ("\(node).health=='down'", "is down"), ("!\(node).serving", "is not serving"),
+            ("\(node).answered", "answers"),
+        ]
     }
 }
