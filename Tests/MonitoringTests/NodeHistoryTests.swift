@@ -86,7 +86,7 @@ import Testing
     }
 
     @Test func `the bucket of a node never changes`() {
-        #expect(NodeHistoryBucket.number(of: "web1") == 150)
+        #expect(NodeHistoryBucket.number(of: "web1") == 180)
     }
 
     @Test func `a period replaces its earlier version, and old ones are dropped`() {

@@ -17,7 +17,7 @@ package struct NodeHistoryBucket: Hashable, Sendable, Codable {
 
     /// Returns the bucket of a node; the formula is part of the store's format.
     package static func number(of node: NodeName) -> Int {
-        node.text.utf8.reduce(0) { ($0 * 31 + Int($1)) % 65_521 } % self.count
+        node.text.utf8.reduce(0) { ($0 * 131 + Int($1)) % 65_521 } % self.count
     }
 
     package subscript(node: NodeName) -> NodeHistory {
