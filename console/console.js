@@ -1,7 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// Keeps a page current. After each server-sent event it fetches the page again and replaces the regions that changed.
+// Shows local times, and keeps a page current: after each server-sent event it fetches the page again and replaces the
+// regions that changed.
 // Every page also works without this script.
 "use strict";
 
@@ -10,6 +11,7 @@
   const FETCH_PAUSE = 400;
   const POLL_PAUSE = 3000;
   const RETRY_PAUSE = 2000;
+  const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
 
   const { live, root } = document.body.dataset;
   const all = (selector, parent = document) => Array.from(parent.querySelectorAll(selector));
@@ -27,6 +29,35 @@
       status.textContent = word;
       status.className = `state ${tone}`;
     }
+  }
+
+  /**
+   * Rewrites the server's UTC times in the browser's zone. A time of day stays one, with seconds if it had them.
+   * @param {ParentNode} parent
+   */
+  function localize(parent) {
+    const two = (number) => String(number).padStart(2, "0");
+    for (const element of all("time[datetime], [data-time]", parent)) {
+      const iso = element.dataset.time || element.getAttribute("datetime");
+      const time = new Date(iso);
+      const text = element.textContent.trim();
+      const format = element.dataset.format || (/^[\d:]+( UTC)?$/.test(text) ? "clock" : "full");
+      const year = time.getFullYear() === new Date().getFullYear() ? "" : `, ${time.getFullYear()}`;
+      const day = `${MONTHS[time.getMonth()]} ${time.getDate()}${year}`;
+      const seconds = /\d:\d\d:\d\d/.test(text) ? `:${two(time.getSeconds())}` : "";
+      const clock = `${two(time.getHours())}:${two(time.getMinutes())}${seconds}`;
+      if (!Number.isNaN(time.getTime())) {
+        element.textContent = { clock, day }[format] || `${day} ${clock}`;
+        element.setAttribute("title", iso);
+      }
+    }
+  }
+
+  /** Names the zone, and tells the server its offset, by which the history divides days. */
+  function announceZone() {
+    document.getElementById("zone").textContent = `Times are in ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`;
+    const path = new URL(root, location.href).pathname;
+    document.cookie = `selfheal_zone=${-new Date().getTimezoneOffset()}; Path=${path}; Max-Age=604800; SameSite=Lax`;
   }
 
   function showTimeLeft() {
@@ -51,13 +82,15 @@
    */
   function replace(region, fresh) {
     const focused = region.contains(document.activeElement) ? document.activeElement : null;
-    const open = new Set(all("details[open]", region).map((details) => details.id));
+    const open = new Map(all("details[id]", region).map((details) => [details.id, details.open]));
     const top = region.scrollTop;
     const isAtEnd = top + region.clientHeight >= region.scrollHeight - 4;
     received.set(region.id, fresh.innerHTML);
+    region.className = fresh.className;
     region.replaceChildren(...fresh.childNodes);
+    localize(region);
     for (const details of all("details", region)) {
-      details.open = open.has(details.id);
+      details.open = open.has(details.id) ? open.get(details.id) : details.open;
     }
     if (focused && focused !== region) {
       const twin = all("a, summary", region).find((other) => other.id === focused.id && other.href === focused.href);
@@ -155,6 +188,8 @@
   for (const region of all("[data-follow]")) {
     region.scrollTop = region.scrollHeight;
   }
+  localize(document);
+  announceZone();
   showCurrentStep();
   showTimeLeft();
   setInterval(showTimeLeft, 1000);

@@ -21,6 +21,7 @@ struct MonitorFixture {
     private(set) var now = Instant(milliseconds: 0)
     private(set) var launches: [Launch] = []
     private(set) var notices: [MonitorNotice] = []
+    private(set) var closed: [ClosedProblem] = []
     private(set) var resolved: [String] = []
     private(set) var endedEscalations: [RunID] = []
     /// The stored problems.
@@ -194,6 +195,7 @@ struct MonitorFixture {
             case .answer(let numbers, let text): self.answered += numbers.map { ($0, text) }
             case .record(let update):
                 self.notices += update.notices
+                self.closed += update.closed
                 self.resolved += update.resolutions.map(\.incident)
                 self.endedEscalations += update.endedEscalations
                 self.problems = update.snapshot ?? self.problems

@@ -120,6 +120,8 @@ import Testing
         ("watch: { maintenance: [{ cron: 0 3 * * *, lasts: ❶soon❶ }] }", 533),
         ("http: { listen: ❶localhost:80❶ }", 540), ("http: { listen: ❶'127.0.0.1'❶ }", 540),
         ("http: { listen: ❶'127.0.0.256:80'❶ }", 540), ("http: { listen: ❶'[::1:80'❶ }", 540),
+        ("http: { listen: '127.0.0.1:80', url: ❶'https://a.example/b;c'❶ }", 104),
+        ("http: { listen: '127.0.0.1:80', url: ❶'https://a.example/b/../c'❶ }", 104),
         ("http: { listen: '127.0.0.1:80', webhooks: { a: ❶{}❶ } }", 541),
         ("http: { listen: ❶'0.0.0.0:80'❶, alertmanager: { open: true } }", 542),
     ])

@@ -73,12 +73,23 @@ final class Browser: Sendable {
         return value
     }
 
-    /// Emulates a 360 px phone with the dark theme, or a desktop with the light one.
+    /// Emulates a phone of 390 × 844 with the dark theme, or a desktop with the light one.
     func emulate(phone: Bool) async throws {
-        let size: JSON = ["width": phone ? 360 : 1_280, "height": 800, "deviceScaleFactor": 1, "mobile": .bool(phone)]
+        let size: JSON = [
+            "width": phone ? 390 : 1_280, "height": phone ? 844 : 800, "deviceScaleFactor": 1, "mobile": .bool(phone),
+        ]
         try await self.send("/goog/cdp/execute", ["cmd": "Emulation.setDeviceMetricsOverride", "params": size])
         let theme: JSON = ["features": [["name": "prefers-color-scheme", "value": phone ? "dark" : "light"]]]
         try await self.send("/goog/cdp/execute", ["cmd": "Emulation.setEmulatedMedia", "params": theme])
+    }
+
+    func emulate(zone: String) async throws {
+        let zone: JSON = ["timezoneId": .string(zone)]
+        try await self.send("/goog/cdp/execute", ["cmd": "Emulation.setTimezoneOverride", "params": zone])
+    }
+
+    func path(ofCookie name: String) async throws -> String? {
+        try await self.send("/cookie/\(name)", nil, method: "GET")["path"]?.stringValue
     }
 
     func open(_ url: String) async throws {
@@ -102,6 +113,27 @@ final class Browser: Sendable {
             // A live region was replaced between finding the element and clicking it.
             try await self.click(selector, attempts: attempts - 1)
         }
+    }
+
+    /// Clicks a link, and waits until the browser has left the page.
+    func follow(_ selector: String) async throws {
+        let before = try await self.evaluate("return location.href")
+        try await self.click(selector)
+        try await waitUntil("the link opens") { try await self.evaluate("return location.href") != before }
+    }
+
+    /// Returns the selectors whose element needs scrolling, or is covered by another.
+    func missingFromFirstScreen(_ selectors: [String]) async throws -> [String] {
+        let script = """
+            scrollTo(0, 0);
+            return arguments[0].filter(selector => {
+                const element = document.querySelector(selector), box = element?.getBoundingClientRect();
+                return !box?.height || box.top < 0 || box.bottom > innerHeight || box.right > innerWidth
+                    || !element.contains(document.elementFromPoint(box.left + 12, box.bottom - 4));
+            });
+            """
+        return try await self.evaluate(script, .array(selectors.map { .string($0) })).arrayValue?.map(\.text)
+            ?? selectors
     }
 
     func type(_ text: String, into selector: String) async throws {

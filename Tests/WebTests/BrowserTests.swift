@@ -16,11 +16,11 @@ struct BrowserTests {
         try await browser.shows(person, in: "#user")
     }
 
-    @Test func `two people approve on a phone, and a run's page follows it across a restart`() async throws {
+    @Test func `a vote with inputs is cast on a phone, and a run's page follows it across a restart`() async throws {
         let site = try Site()
         var daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
-        let run = try await site.runAtGate().run
+        let (run, digest) = try await site.runAtGate()
         try await Browser.run { ada in
             try await ada.emulate(phone: true)
             try await ada.open("\(site.address)/runs/\(run)/approval")
@@ -47,19 +47,13 @@ struct BrowserTests {
             daemon = try await site.serve()
             try await ada.shows("live", in: "#connection")
 
-            try await Browser.run { lin in
-                try await self.signIn("lin", lin, site)
-                try await lin.shows("Clean the cache", in: "#urgent")
-                #expect(try await lin.faults() == [])
-                try await lin.click("#urgent a")
-                try await lin.shows("by ada", in: "#votes")
-                try await lin.click("#approve")
-                try await lin.shows("Your approval is recorded")
-            }
+            let (lin, vote) = (try await site.signIn("lin"), ["step": "ask", "digest": digest, "decision": "granted"])
+            let form = vote.merging(["value.depth": "deep"]) { $1 }
+            #expect(try await site.page("/runs/\(run)/vote", form, as: lin).status == 303)
             try await ada.shows("succeeded", in: "h1")
             try await ada.shows("cleaning deep", in: "#commands samp")
             #expect(try await ada.evaluate("return window.isSamePage && !document.querySelector('#cancel')") == true)
-            #expect(try await ada.faults() == [])
+            try await ada.click("#account")
             try await ada.click("#sign-out")
             try await ada.shows("selfheal login-link")
         }

@@ -58,6 +58,8 @@ import Testing
         #expect(try await site.project.run("freeze", "--reason", "<b>release</b>").status == 0)
         let refusals = try await site.page("/audit?actor=vic", nil, as: lin).html
         #expect(refusals.contains("GET /runs") && refusals.contains("403") && !refusals.contains("release"))
+        #expect(try await site.page("/audit?all=yes", nil, as: lin).html.contains("access.granted"))
+        #expect(try await !site.page("/audit", nil, as: lin).html.contains("access.granted"))
         let freezes = try await site.page("/audit?text=release", nil, as: lin).html
         #expect(freezes.contains("&#60;b&#62;release") && !freezes.contains("<b>"))
     }

@@ -48,6 +48,10 @@ import Testing
             #expect([last, waiting, first].filter { html.contains("runs/\($0)") } == runs, "\(query)")
         }
         #expect(try await site.page("/runs?node=web1", as: visitor).field("node") == "web1")
+        let found = try await site.page("/runs?q=CLEAN&outcome=unfinished", as: visitor).html
+        #expect([last, waiting, first].filter { found.contains("runs/\($0)") } == [waiting])
+        let refused = try await site.page("/runs?q=kept&since=soon", as: visitor)
+        #expect(refused.status == 400 && refused.field("q") == "kept" && refused.html.contains("such as 12h"))
         let page = try await site.call("/runs?search=greet&outcome=succeeded&limit=1", as: token).json
         #expect(page["runs"]?[0]?["run"] == .string(last) && page["next"] == .string(last))
         #expect(

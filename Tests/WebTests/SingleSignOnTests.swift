@@ -29,9 +29,11 @@ import Testing
         return visitor
     }
 
-    @Test(.enabled(if: Vault.program != nil, "needs Vault; 'scripts/packages test' installs it"))
+    @Test(.enabled(if: Vault.program != nil && Site.hasProxy, "needs Vault and nginx; see scripts/packages"))
     func `users of a real provider sign in, get the roles of their groups, and have one vote`() async throws {
-        let (vault, site) = (try await Vault(), try Site())
+        let (vault, site) = (try await Vault(), try Site(hasSubPath: true))
+        let proxy = try await site.serveProxy()
+        defer { proxy.signal(SIGKILL) }
         let (lin, max, guest) = (
             try await vault.user("lin"), try await vault.user("max"), try await vault.user("guest")
         )

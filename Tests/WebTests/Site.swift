@@ -50,21 +50,30 @@ final class Site: Sendable {
 
     let project: Project
     private let listener: ClosedPort
+    /// The port of the proxy, if the site has a sub-path.
+    private let front: ClosedPort?
     private let transfer = CurlTransfer()
 
     var port: Int { Int(self.listener.port) }
-    var address: String { "http://127.0.0.1:\(self.port)" }
+    var publicPort: Int { Int((self.front ?? self.listener).port) }
+    var address: String { "http://127.0.0.1:\(self.publicPort)\(self.front == nil ? "" : "/selfheal")" }
 
-    init(_ sections: String = "\(people)\n\(permissions)", files: [String: String] = [:]) throws {
+    init(
+        _ sections: String = "\(people)\n\(permissions)",
+        files: [String: String] = [:],
+        hasSubPath: Bool = false
+    ) throws {
+        self.front = hasSubPath ? try ClosedPort() : nil
         self.listener = try ClosedPort()
         self.project = try Project(Self.runbooks.merging(files) { $1 })
         try self.configure(sections)
     }
 
     func configure(_ sections: String, http: String = "") throws {
+        let url = self.front == nil ? "" : "url: '\(self.address)', "
         let text = """
             cluster: { name: shop, nodes: [{ name: web1, host: 127.0.0.1, roles: [web] }] }
-            http: { listen: "127.0.0.1:\(self.port)", \(http) }
+            http: { listen: "127.0.0.1:\(self.port)", \(url)\(http) }
             watch: { manual: [greet.yaml, clean.yaml] }
             \(sections)
 

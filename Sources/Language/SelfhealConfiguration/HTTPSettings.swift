@@ -75,7 +75,7 @@ extension KeyTable {
             Key(
                 "url",
                 .text,
-                "The address at which users reach the daemon, such as https://selfheal.example.com. Links use it."
+                "The address at which users reach the daemon, such as https://selfheal.example.com. Links use it. It may have a path, which a proxy must remove."
             ),
             Key("tls", .table(.listenerTLS), "The certificate for HTTPS. Without it, the listener serves plain HTTP."),
             Key(

@@ -49,6 +49,8 @@ package protocol RemoteControl: ControlAPI, AccessRecorder {
         as principal: Principal
     ) async throws(ControlFailure) -> PlanOutline
     func runs(_ query: RunQuery, as principal: Principal) async throws(ControlFailure) -> RunPage
+    /// Returns the recent problems that match the query's text, node and runbook.
+    func problemHistory(_ query: RunQuery, as principal: Principal) async throws(ControlFailure) -> ProblemHistory
     /// Returns a run with its timeline from a line on, or with the end of its timeline for `nil`.
     func run(_ id: String, from line: Int?, as principal: Principal) async throws(ControlFailure) -> RunDetail
     /// Streams batches of changes until the caller stops reading, or falls too far behind.

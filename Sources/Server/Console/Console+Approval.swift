@@ -29,7 +29,7 @@ extension Console {
             "refusal": refusal.map { isChanged ? "The request changed after you opened it." : $0.detail },
             "paragraphs": Fields.prose(run.description),
             "isChanged": isChanged && gate != nil, "others": others, "seen": run.timelineLength,
-            "comment": visit.form["comment"], "causeEnded": gate == nil ? nil : run.causeEnded?.printable,
+            "comment": visit.form["comment"],
             "changes": run.timeline.filter { $0.number >= seen && $0.weight != "detail" }.suffix(Self.changeLimit).map {
                 Fields($0)
             },
@@ -37,7 +37,9 @@ extension Console {
         var query = shown("step").map { "?step=\($0.percentEncoded)" } ?? ""
         if let gate {
             fields["isQuestion"] = gate.answers != nil
-            fields["gate"] = Self.fields(of: gate, in: visit.form)
+            let status = try await self.control.status(of: nil, as: visit.principal)
+            fields["gate"] = Self.fields(of: gate, in: visit.form, at: status.at)
+            fields["situation"] = try await self.situation(of: run, at: gate, status, as: visit.principal)
             fields["diagnosis"] = run.diagnosis.map { Fields($0) }
             fields["properties"] = Fields(try await self.control.properties(of: .run(id), as: visit.principal))
             query = "?step=\(gate.step.percentEncoded)&digest=\(gate.digest.percentEncoded)&seen=\(seen)"
@@ -51,15 +53,53 @@ extension Console {
         )
     }
 
-    private static func fields(of gate: GateDetail, in form: Form) -> Fields {
-        [
+    /// Returns what is wrong now, as far as the caller may read it.
+    private func situation(
+        of run: RunDetail,
+        at gate: GateDetail,
+        _ status: StatusReport,
+        as principal: Principal
+    ) async throws -> Fields {
+        let all = status.nodes.isEmpty ? [] : try await self.control.nodes(as: principal)
+        let nodes = all.filter { run.summary.clusters.isEmpty || run.summary.clusters.contains($0.cluster) }
+        let own = status.problems.filter { $0.run == run.summary.run }
+        let problem = own.first { $0.source != "node" } ?? own.first
+        let named = Set(run.parameters.values).union((gate.changes ?? []).flatMap { $0.nodes ?? [] })
+        let situation = Situation(of: run, problem: problem, named: named, nodes: nodes)
+        let diagnosed = run.diagnosis?.nodes.first { !$0.causes.isEmpty }
+        return [
+            "headline": situation.headline, "tone": situation.tone, "isOver": situation.isOver,
+            "context": situation.context, "since": situation.isOver ? nil : problem.map { Fields.time($0.since) },
+            "likely": situation.isOver ? nil : diagnosed?.causes.first?.title.printable,
+            "diagnosed": diagnosed?.node.printable,
+        ]
+    }
+
+    private static func fields(of gate: GateDetail, in form: Form, at now: Int64) -> Fields {
+        let summary = ChangeSummary(gate.changes ?? [])
+        let lines = summary.lines.map { line -> Fields in
+            ["action": line.action, "place": line.place, "titles": line.steps.joined(separator: " · ")]
+        }
+        let lasting = (gate.changes ?? []).filter(\.irreversible).map(\.title)
+        let steps = gate.steps.filter { $0.prospect != "idle" }.map { step -> Fields in
+            var fields = Fields(step)
+            fields["isConditional"] = step.prospect == "conditional"
+            return fields
+        }
+        let idle = gate.steps.count - steps.count
+        let question = Fields.prose(parts: gate.question ?? [MessagePart(text: gate.message, isLiteral: false)])
+        return [
+            "isStart": gate.isStart ?? false, "paragraphs": question, "effects": lines,
+            "omitted": summary.omitted == 0 ? nil : summary.omitted.counted("more step"),
+            "idle": idle == 0 ? nil : idle.counted("step"), "left": Fields.duration(max(0, gate.deadline - now)),
+            "laterCount": gate.laterSteps.flatMap { $0.isEmpty ? nil : $0.count.counted("more step") },
             "step": gate.step, "title": gate.title, "message": gate.message.printableLines, "digest": gate.digest,
             "approvers": gate.approvers.map { $0.replacing(":", with: " ") }.joined(separator: " or "),
             "needed": gate.needed,
             "count": gate.approvedBy.count, "approvedBy": gate.approvedBy.joined(separator: ", "),
             "deadline": Fields.time(gate.deadline), "worst": Fields.duration(gate.worstMilliseconds),
-            "inputs": gate.inputs.map { Fields($0, in: form) }, "steps": gate.steps.map { Fields($0) },
-            "irreversible": gate.steps.filter(\.irreversible).map { $0.title ?? $0.step }.joined(separator: ", "),
+            "inputs": gate.inputs.map { Fields($0, in: form) }, "steps": steps,
+            "irreversible": lasting.brief,
             "laterSteps": gate.laterSteps.flatMap { $0.isEmpty ? nil : $0.joined(separator: ", ") },
             "obstacle": gate.obstacle, "heading": gate.heading, "isApproval": gate.answers == nil,
             "answers": Self.buttons.filter { gate.answers?.contains($0.answer) ?? false }.map { button -> Fields in

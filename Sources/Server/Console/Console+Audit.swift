@@ -6,19 +6,20 @@ import HTTPService
 import RunVocabulary
 
 extension Console {
-    private static let auditFilters = ["text", "kind", "actor", "run"]
+    private static let auditFilters = ["text", "kind", "actor", "run", "all"]
 
     /// Shows a page of the audit log.
     ///
     /// It is not live, because every update would add a record.
     func auditPage(_ visit: Visit) async throws -> HTTPAnswer {
-        let query = AuditQuery(
+        var query = AuditQuery(
             text: visit[query: "text"],
             kind: visit[query: "kind"],
             actor: visit[query: "actor"],
             run: visit[query: "run"],
             before: visit[query: "before"].flatMap { Int($0) }.map { max($0, 0) }
         )
+        query.hidesAccess = visit[query: "all"] == nil
         let page = try await self.control.audit(query, as: visit.principal)
         let filters = Self.auditFilters.map { "\($0)=\((visit[query: $0] ?? "").percentEncoded)" }.joined(
             separator: "&"
@@ -26,12 +27,12 @@ extension Console {
         let records = page.records.map { record -> Fields in
             [
                 "number": record.number, "at": Fields.time(record.at), "what": record.kind,
-                "who": record.actor.printable,
+                "who": record.actor.printable, "address": record.run.map { "runs/\($0.percentEncoded)" },
                 "id": record.run?.printable, "details": Fields.pairs(record.details),
             ]
         }
         let fields: Fields = [
-            "isAudit": true, "records": records, "hasRecords": !records.isEmpty,
+            "isAudit": true, "showsAll": !query.hidesAccess, "records": records, "hasRecords": !records.isEmpty,
             "older": page.next.map { "audit?\(filters)&before=\($0)" },
             "text": query.text, "kind": query.kind, "actor": query.actor, "run": query.run,
         ]

@@ -5,44 +5,12 @@ import ControlAPI
 import HTTPService
 import RunVocabulary
 
-/// The list of runs, a run's page, acknowledging, cancelling and settling.
+/// A run's page, acknowledging, cancelling and settling.
 extension Console {
-    private static let stateFilters = [
-        "unfinished", "waiting_for_approval", "waiting_for_answer", "paused", "in_doubt", "succeeded", "not_needed",
-        "failed", "escalated",
-        "cancelled",
-    ]
     /// The number of timeline lines that ``RemoteControl`` returns at once.
     private static let timelinePage = 500
     /// The number of commands on a run's page.
     private static let commandLimit = 200
-
-    func runList(_ visit: Visit) async throws -> HTTPAnswer {
-        var query = RunQuery(
-            runbook: visit[query: "only"],
-            state: visit[query: "state"],
-            before: visit[query: "before"]
-        )
-        (query.search, query.node) = (visit[query: "runbook"], visit[query: "node"])
-        (query.since, query.until) = (visit[query: "since"], visit[query: "until"])
-        let page = try await self.control.runs(query, as: visit.principal)
-        func address(before: String?) -> String {
-            let pairs = ["only", "runbook", "state", "node", "since", "until"].compactMap { name in
-                visit[query: name].map { "\(name)=\($0.percentEncoded)&" }
-            }
-            return "runs?\(pairs.joined())before=\((before ?? "").percentEncoded)"
-        }
-        let fields: Fields = [
-            "isRuns": true, "list": Self.table(page.runs), "older": page.next.map { address(before: $0) },
-            "filter": query.search ?? query.runbook, "node": query.node, "since": query.since, "until": query.until,
-            "note": page.note,
-            "states": Self.stateFilters.map { state -> Fields in
-                ["value": state, "state": Fields.state(state), "isSelected": state == query.state]
-            },
-        ]
-        // A node filter reads journals, which is too slow to repeat after every event.
-        return visit.page("runs", title: "Runs", fields, live: query.node == nil ? address(before: query.before) : nil)
-    }
 
     func runPage(_ visit: Visit) async throws -> HTTPAnswer {
         let (principal, from) = (visit.principal, visit[query: "from"].flatMap { Int($0) })

@@ -26,8 +26,10 @@ extension Console {
         guard visit.request.method == "GET" else {
             return self.signInPage(visit, problem: "Your session has ended, so nothing was changed.", status: 401)
         }
-        let step = visit[query: "step"].map { "?step=\($0.percentEncoded)" } ?? ""
-        let wanted = Self.returnAddress(visit.request.path.dropFirst() + step)
+        // These describe what an open page has shown, and not the page.
+        let kept = visit.request.query.filter { !["done", "digest", "seen"].contains($0.key) }
+        let query = kept.map { "\($0.key.percentEncoded)=\($0.value.percentEncoded)" }.sorted().joined(separator: "&")
+        let wanted = Self.returnAddress("\(visit.request.path.dropFirst())\(query.isEmpty ? "" : "?")\(query)")
         return visit.redirect(
             to: "login",
             cookies: [self.cookie(Self.returnCookie, wanted, for: Self.signInTime, visit)]
@@ -120,17 +122,22 @@ extension Console {
 
     /// Returns the address if it is a page of the console, or else that of the overview.
     private static func returnAddress(_ address: some StringProtocol) -> String {
-        let isPlain = address.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/-_%?=".contains($0)) }
+        let isPlain =
+            address.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/-_%?=&.".contains($0)) }
+            && !address.contains("..")
         return isPlain && address.first?.isLetter == true && address.count <= self.returnLimit ? String(address) : ""
     }
 
     /// `Lax` lets a link in a notification open its page, and keeps the cookie out of other sites' forms.
+    ///
+    /// The path of `http.url` keeps it from the other applications of a shared host.
     private func cookie(_ name: String, _ value: String, for lifetime: Milliseconds, _ visit: Visit) -> HTTPHeader {
         let isEncrypted = visit.request.client.isEncrypted || self.publicURL()?.lowercased().hasPrefix("https:") == true
         let secure = isEncrypted ? "; Secure" : ""
+        let path = (self.publicURL() ?? "").split(separator: "/").dropFirst(2).joined(separator: "/")
         return HTTPHeader(
             "Set-Cookie",
-            "\(name)=\(value); Path=/; Max-Age=\(lifetime.count / 1_000); HttpOnly; SameSite=Lax\(secure)"
+            "\(name)=\(value); Path=/\(path); Max-Age=\(lifetime.count / 1_000); HttpOnly; SameSite=Lax\(secure)"
         )
     }
 }

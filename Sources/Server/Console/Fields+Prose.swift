@@ -1,26 +1,31 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunVocabulary
+import ControlAPI
 
 extension Fields {
-    /// Splits a description into paragraphs of texts and links, all of which the template escapes.
-    ///
-    /// Only `[text](http://…)` and `[text](https://…)` are links; anything else stays text.
+    /// The `paragraphs` of the template `description`, for a text that an author wrote.
     static func prose(_ text: String?) -> [Fields] {
-        let lines = (text ?? "").printableLines.split(separator: "\n", omittingEmptySubsequences: false)
-        return lines.split { $0.allSatisfy(\.isWhitespace) }.map {
-            ["pieces": self.pieces(of: $0.joined(separator: "\n"))]
+        self.prose(parts: [MessagePart(text: text ?? "", isLiteral: true)])
+    }
+
+    /// The same for a message with values in it.
+    static func prose(parts: [MessagePart]) -> [Fields] {
+        Prose(parts).blocks.map { block -> Fields in
+            let first: Int? = if case .numbers(let first) = block.kind { first } else { nil }
+            let items = block.items.map { pieces -> Fields in ["pieces": pieces.map { Fields($0) }] }
+            return [
+                "isParagraph": block.kind == .paragraph, "hasBullets": block.kind == .bullets, "start": first,
+                "items": items,
+            ]
         }
     }
 
-    private static func pieces(of paragraph: String) -> [Fields] {
-        var (pieces, rest): ([Fields], Substring) = ([], paragraph[...])
-        while let link = rest.firstMatch(of: /\[([^\[\]]+)\]\((https?:\/\/[^\s()]+)\)/) {
-            pieces.append(["words": String(rest[..<link.range.lowerBound]), "link": nil])
-            pieces.append(["words": String(link.1), "link": String(link.2)])
-            rest = rest[link.range.upperBound...]
+    private init(_ piece: Prose.Piece) {
+        switch piece {
+        case .text(let words): self = ["words": words, "link": nil, "isCode": false]
+        case .code(let words): self = ["words": words, "link": nil, "isCode": true]
+        case .link(let words, let address): self = ["words": words, "link": address, "isCode": false]
         }
-        return pieces + [["words": String(rest), "link": nil]]
     }
 }

@@ -63,15 +63,6 @@ extension Fields {
         ]
     }
 
-    init(_ report: PropertyReport) {
-        self = [
-            "isPending": report.isPending, "note": report.note,
-            "items": report.properties.map { item -> Fields in
-                ["text": item.property, "state": Fields.state(item.verdict), "reason": item.reason]
-            },
-        ]
-    }
-
     /// A form control for a parameter or an input, which keeps what the user has typed.
     init(_ field: ValueField, in form: Form) {
         let name = Form.valuePrefix + field.name

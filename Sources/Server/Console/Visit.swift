@@ -79,6 +79,7 @@ struct Visit: Sendable {
         fields["pageTitle"] = title
         fields["live"] = live.map { self.root + $0 }
         fields["user"] = self.isSignedIn ? self.principal.name.text : nil
+        fields["initial"] = String(self.principal.name.text.prefix(1))
         fields["mayAudit"] = self.principal.may(.audit, on: nil)
         fields["token"] = fields["token"] ?? self.formToken
         fields["confirmation"] = self[query: "done"].flatMap { Self.confirmations[$0] }

@@ -44,6 +44,15 @@ static const cpages_file files[] = {
 {"console/overview.mustache", (const unsigned char[]){
 #embed "../../../console/overview.mustache" suffix(,)
 0}},
+{"console/pieces.mustache", (const unsigned char[]){
+#embed "../../../console/pieces.mustache" suffix(,)
+0}},
+{"console/plot-frame.mustache", (const unsigned char[]){
+#embed "../../../console/plot-frame.mustache" suffix(,)
+0}},
+{"console/plots.mustache", (const unsigned char[]){
+#embed "../../../console/plots.mustache" suffix(,)
+0}},
 {"console/properties.mustache", (const unsigned char[]){
 #embed "../../../console/properties.mustache" suffix(,)
 0}},
@@ -74,8 +83,14 @@ static const cpages_file files[] = {
 {"console/step.mustache", (const unsigned char[]){
 #embed "../../../console/step.mustache" suffix(,)
 0}},
+{"console/style/approval.css", (const unsigned char[]){
+#embed "../../../console/style/approval.css" suffix(,)
+0}},
 {"console/style/base.css", (const unsigned char[]){
 #embed "../../../console/style/base.css" suffix(,)
+0}},
+{"console/style/history.css", (const unsigned char[]){
+#embed "../../../console/style/history.css" suffix(,)
 0}},
 {"console/time.mustache", (const unsigned char[]){
 #embed "../../../console/time.mustache" suffix(,)

@@ -18,6 +18,7 @@ extension MonitorMachine {
                 ProblemStatus(
                     id: self.problems.id(of: problem.key),
                     key: problem.key,
+                    incident: problem.incident,
                     severity: self.hasDownNode(problem) ? .critical : problem.severity,
                     since: problem.since,
                     summary: self.currentSummary(of: problem),

@@ -66,7 +66,7 @@ extension MonitorMachine {
     mutating func closeProblemsOfRemovedNodes() {
         let members = Set(self.schedule.nodes)
         for key in self.problems.keys(of: .node) where !members.contains(NodeName(key.subject)) {
-            self.problems.resolve(key, "\(key.subject) is no longer monitored")
+            self.problems.resolve(key, "\(key.subject) is no longer monitored", isRecovery: false)
         }
     }
 
@@ -99,7 +99,11 @@ extension MonitorMachine {
                     self.checkEffect(on: problem)
                 }
                 if let signal = problem.signal, let lifetime = signal.lifetime, signal.lastSeen + lifetime <= self.now {
-                    self.problems.resolve(key, "\(problem.summary) was not repeated for \(lifetime.rounded)")
+                    self.problems.resolve(
+                        key,
+                        "\(problem.summary) was not repeated for \(lifetime.rounded)",
+                        isRecovery: false
+                    )
                 }
             }
         }

@@ -98,7 +98,7 @@ extension MonitorMachine {
             else {
                 let removal = "'\(key.runbook ?? "")' no longer watches a condition"
                 if haveRecovered || problem.nodes.isEmpty || key.subject == Self.unknownSubject {
-                    self.problems.resolve(key, haveRecovered ? recovery : removal)
+                    self.problems.resolve(key, haveRecovered ? recovery : removal, isRecovery: haveRecovered)
                 } else if problem.runs.isEmpty, problem.obstacle?.text != removal {
                     self.problems.open[key]?.checkAt = nil
                     self.problems.obstruct(key, .unhandled, removal)
@@ -122,7 +122,11 @@ extension MonitorMachine {
                 let hold = problem.nodes.first(where: runbook.excused.contains).flatMap {
                     self.held.text(of: $0, at: self.now)
                 }
-                self.problems.resolve(key, haveRecovered ? recovery : hold ?? observation)
+                self.problems.resolve(
+                    key,
+                    haveRecovered ? recovery : hold ?? observation,
+                    isRecovery: haveRecovered || hold == nil
+                )
             } else if haveRecovered, runbook.idleKind == .unknown,
                 !runbook.holding.contains(where: { $0.subject == subject })
             {
@@ -334,7 +338,7 @@ extension MonitorMachine {
     mutating func dropProblem(of accepted: AcceptedAlert, _ observation: String) {
         let key = Problem.Key(of: accepted.alert, for: accepted.runbook)
         if self.problems.open[key]?.runs.isEmpty == true {
-            self.problems.resolve(key, observation)
+            self.problems.resolve(key, observation, isRecovery: false)
         }
     }
 }

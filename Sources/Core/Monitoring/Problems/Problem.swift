@@ -161,6 +161,8 @@ package struct Problem: Hashable, Sendable, Codable {
     var wasCovered = false
     /// The observation that ended its cause; it then stays open only for its unfinished runs.
     var resolution: String?
+    /// The time of `resolution`, if that was a recovery.
+    var recoveredAt: Instant?
 
     /// Whether the end of its cause can be observed.
     var isObservable: Bool {
@@ -196,6 +198,7 @@ package struct Problem: Hashable, Sendable, Codable {
         case checkAt = "check_at"
         case wasCovered = "was_covered"
         case resolution = "resolution"
+        case recoveredAt = "recovered_at"
     }
 }
 
@@ -215,9 +218,10 @@ package struct ProblemUpdate: Hashable, Sendable {
     package var resolutions: [Resolution] = []
     /// The failed runs whose escalations end.
     package var endedEscalations: [RunID] = []
+    package var closed: [ClosedProblem] = []
 
     var isEmpty: Bool {
         self.snapshot == nil && self.notices.isEmpty && self.suppressed.isEmpty && self.resolutions.isEmpty
-            && self.endedEscalations.isEmpty
+            && self.endedEscalations.isEmpty && self.closed.isEmpty
     }
 }

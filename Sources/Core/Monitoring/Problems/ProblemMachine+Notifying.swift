@@ -159,6 +159,9 @@ extension ProblemMachine {
             let runs = self.recentRuns.suffix(MonitorMachine.runLimit).map(\.run)
             self.update.snapshot = ProblemSnapshot(problems: self.stored, at: self.now, recentRuns: runs)
         }
+        if isTick || !self.update.isEmpty {
+            (self.update.closed, self.closed) = (self.closed, [])
+        }
         guard !self.update.isEmpty else {
             return nil
         }

@@ -49,6 +49,8 @@ struct ProblemMachine: Hashable, Sendable {
     /// The nodes that the latest notice of each kind of wait has named, by incident.
     var named: [String: [Problem.Obstacle.Kind: Set<NodeName>]] = [:]
     var update = ProblemUpdate()
+    /// The problems that have closed since the last update; they wait for the next tick.
+    var closed: [ClosedProblem] = []
     var storing = Urgency.none
     /// The runs whose problems are all over, with the observation; the monitor takes them.
     var resolvedRuns: [RunID: String] = [:]
@@ -153,12 +155,13 @@ struct ProblemMachine: Hashable, Sendable {
 
     // MARK: Closing
 
-    /// Records that the cause of a problem was observed to be over.
-    mutating func resolve(_ key: Problem.Key, _ observation: String) {
+    /// Records that the cause of a problem was observed to be over, or without `isRecovery` that it no longer counts.
+    mutating func resolve(_ key: Problem.Key, _ observation: String, isRecovery: Bool = true) {
         guard let problem = self.open[key], problem.resolution == nil else {
             return
         }
         self.open[key]?.resolution = observation
+        self.open[key]?.recoveredAt = isRecovery ? self.now : nil
         guard !problem.runs.isEmpty || self.starting.contains(key) else {
             return self.closeResolved(key)
         }
@@ -189,6 +192,9 @@ struct ProblemMachine: Hashable, Sendable {
             return
         }
         self.keys[key.source]?.remove(key)
+        if ClosedProblem.sources.contains(key.source) {
+            self.closed.append(ClosedProblem(problem))
+        }
         if self.unsent.remove(key) != nil, problem.unsent?.wasSuppressed == true {
             self.limiter.countDropped()
         }

@@ -17,6 +17,7 @@ package struct ProblemStatus: Hashable, Sendable {
 
     package let id: String
     package let key: Problem.Key
+    package let incident: String
     package let severity: Severity
     package let since: Instant
     package let summary: String

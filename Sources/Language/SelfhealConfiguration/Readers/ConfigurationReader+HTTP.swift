@@ -42,14 +42,20 @@ extension ConfigurationReader {
         return settings
     }
 
+    /// Whether a path needs no escaping in a link or a cookie, and has no empty or relative segment.
+    private static func isPlainPath(_ path: String) -> Bool {
+        !path.contains("//")
+            && path.split(separator: "/").allSatisfy { $0 != "." && $0 != ".." && WebURL.escaped(String($0)) == $0 }
+    }
+
     private func publicURL(_ text: Spanned<String>) -> String? {
-        guard let url = WebURL(text.value), url.target == "/", !url.hasUserInfo else {
+        guard let url = WebURL(text.value), Self.isPlainPath(url.target), !url.hasUserInfo else {
             self.sink.report(
                 .unknownWord(
                     text.value,
                     for: "url",
                     at: text.span,
-                    known: ["https://HOST", "https://HOST:PORT", "http://HOST:PORT"]
+                    known: ["https://HOST", "https://HOST:PORT", "https://HOST/PATH", "http://HOST:PORT"]
                 )
             )
             return nil

@@ -39,6 +39,8 @@ package struct AuditQuery: Hashable, Sendable {
     /// The `next` of the previous page.
     package var before: Int?
     package var limit: Int?
+    /// Whether to leave out the records of successful and of unauthenticated requests, unless `kind` asks for them.
+    package var hidesAccess = false
 
     package init(
         text: String? = nil,

@@ -360,6 +360,12 @@ package struct GateDetail: Hashable, Sendable, Codable {
     package var kind: String?
     /// The answers of a manual step, or those that are offered after a failure.
     package var answers: [String]?
+    /// The message without its lists of inputs and hosts.
+    package var question: [MessagePart]?
+    /// The covered steps that change something, without those that have no node to act on.
+    package var changes: [PlannedChange]?
+    /// Whether it is the approval to start a triggered run.
+    package var isStart: Bool?
 
     package init(
         step: String,
@@ -407,5 +413,8 @@ package struct GateDetail: Hashable, Sendable, Codable {
         case obstacle = "obstacle"
         case kind = "kind"
         case answers = "answers"
+        case question = "question"
+        case changes = "changes"
+        case isStart = "is_start"
     }
 }

@@ -161,6 +161,8 @@ package struct StepOutline: Hashable, Sendable, Codable {
     package var phase: String?
     /// Its conditions as they are evaluated, such as `until: result.serving`.
     package var expressions: [String]?
+    /// Among the steps of a gate: `certain`, `conditional`, or `idle` if it has no node to act on.
+    package var prospect: String?
 
     package init(
         step: String,
@@ -196,6 +198,7 @@ package struct StepOutline: Hashable, Sendable, Codable {
         case lines = "lines"
         case phase = "phase"
         case expressions = "expressions"
+        case prospect = "prospect"
     }
 }
 

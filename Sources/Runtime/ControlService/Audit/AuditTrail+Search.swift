@@ -63,6 +63,9 @@ extension AuditQuery {
     /// Whether a record matches; checkpoints match only if their kind is asked for.
     fileprivate func matches(_ entry: AuditEntry) -> Bool {
         let kind = self.kind ?? ""
+        if self.hidesAccess, kind.isEmpty, entry.kind == "access.granted" || entry.kind == "access.anonymous" {
+            return false
+        }
         guard kind.isEmpty ? entry.kind != AuditEvent.Kind.checkpoint.rawValue : entry.kind.hasPrefix(kind),
             ["", entry.actor].contains(self.actor ?? ""), (entry.run ?? "").hasPrefix(self.run ?? "")
         else {

@@ -204,6 +204,8 @@ struct RunView: Sendable {
             open.void(configuration.ineligibleApprovers(of: open, in: self.machine.binding, withdrawn: withdrawn))
             let (gate, agreed) = (open.gate, open.agreed.texts)
             let steps = self.steps(after: gate, in: self.machine.preview(at: gate))
+            let (plan, asking) = (self.machine.binding.plan, self.machine.question(of: gate))
+            let changes = steps.map { PlannedChange($0, after: gate, at: asking?.state, in: plan) }
             var detail = GateDetail(
                 step: gate.step.text,
                 title: gate.title,
@@ -214,11 +216,17 @@ struct RunView: Sendable {
                 approvedBy: open.grantedBy.map(\.text),
                 deadline: gate.deadline.milliseconds,
                 inputs: gate.inputs.map { ValueField($0, agreed: agreed[$0.name]) },
-                steps: steps.map { StepOutline($0, in: self.machine.binding.plan) },
+                steps: zip(steps, changes).map { StepOutline($0, making: $1, in: plan) },
                 laterSteps: self.laterSteps(after: gate, besides: steps),
                 worstMilliseconds: preview.worstMilliseconds,
                 obstacle: self.obstacle(for: principal, at: open, in: clusters)
             )
+            let isStart = plan.hasEntryGate && asking?.state == StateID(region: Plan.main, index: 0)
+            // The daemon writes the question of a start, with texts from hosts and alerts in it.
+            let template =
+                isStart || gate.kind == .failure ? nil : asking.flatMap { plan[$0.state].action.gate?.message }
+            detail.question = MessagePart.parts(of: asking?.text ?? gate.message, from: template)
+            (detail.changes, detail.isStart) = (changes.compactMap { $0 }, isStart)
             detail.kind = gate.kind.rawValue
             detail.answers = gate.kind == .approval ? nil : gate.answers.map(\.rawValue)
             return detail

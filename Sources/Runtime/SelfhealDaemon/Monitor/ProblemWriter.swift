@@ -13,6 +13,7 @@ final class ProblemWriter: Sendable {
     private struct Batch {
         var snapshot: ProblemSnapshot?
         var changes = OutboxChanges()
+        var closed: [ClosedProblem] = []
         var waiters: [AsyncStream<Void>.Continuation] = []
     }
 
@@ -23,6 +24,7 @@ final class ProblemWriter: Sendable {
         let routes = monitor.engine.noticeRoutes
         self.batch.withLock { batch in
             batch.snapshot = update.snapshot ?? batch.snapshot
+            batch.closed += update.closed
             routes.add(update, at: monitor.now, cluster: monitor.clusterKey, label: monitor.label, to: &batch.changes)
         }
         self.wakeUps.continuation.yield()
@@ -40,10 +42,15 @@ final class ProblemWriter: Sendable {
 
     /// Writes until the task is cancelled.
     func run(for monitor: ClusterMonitor) async {
+        var hasLog = false
         for await _ in self.wakeUps.stream {
             let batch = self.take()
             do {
                 try await monitor.engine.store(batch.snapshot, with: batch.changes, in: monitor.scope)
+                if !hasLog || !batch.closed.isEmpty {
+                    try await monitor.engine.addClosedProblems(batch.closed, in: monitor.scope)
+                    hasLog = true
+                }
             } catch {
                 monitor.log(
                     .error,

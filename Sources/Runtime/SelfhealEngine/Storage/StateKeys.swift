@@ -67,6 +67,10 @@ package enum StateKeys {
         StateKey(rebuildableJSON: scope.stored("problems"))
     }
 
+    static func closedProblems(_ scope: MonitorScope) -> StateKey<ProblemLog> {
+        StateKey(rebuildableJSON: scope.stored("closed_problems"))
+    }
+
     /// The names of a cluster's nodes in the configuration that was loaded last.
     static func watchedNodes(_ scope: MonitorScope) -> StateKey<[String]> {
         StateKey(rebuildableJSON: scope.stored("watched_nodes"))

@@ -1,0 +1,33 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+extension Gate {
+    /// Returns the nodes that a covered step would affect, or `nil` if they are determined later or it has none.
+    package func nodes(affectedBy state: StateID) -> [NodeName]? {
+        let lists = self.touches.filter { $0.state == state }.map(\.nodes)
+        return lists.count == 1 ? lists[0] : nil
+    }
+}
+
+extension RunMachine {
+    /// Returns the step of an open gate, and its message without the generated lists of inputs and affected hosts.
+    package func question(of gate: Gate) -> (state: StateID, text: String)? {
+        var found: (state: StateID, text: String)?
+        let plan = self.binding.plan
+        self.eachStep { step in
+            guard case .asking = step.phase, step.key == gate.step else {
+                return
+            }
+            var lists = gate.inputs.paragraph
+            if gate.kind == .approval {
+                lists += step.planned.reach(in: plan).text(gate.touches, isWhole: step.state.region == Plan.main)
+            }
+            let bytes = gate.message.utf8.dropLast(gate.message.hasSuffix(lists) ? lists.utf8.count : 0)
+            found = (step.state, String(decoding: bytes, as: UTF8.self))
+        }
+        return found
+    }
+}

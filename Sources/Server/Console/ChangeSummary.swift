@@ -1,0 +1,59 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+
+/// The changes that an approval allows, in a few lines.
+struct ChangeSummary: Equatable {
+    struct Line: Equatable {
+        /// `Will` or `May`, with a verb.
+        let action: String
+        let place: String
+        /// The titles of its steps.
+        let steps: [String]
+    }
+
+    private static let lineLimit = 4
+    /// The verb of each effect, the most harmful first.
+    private static let verbs: [(effect: String, verb: String)] = [
+        ("wipes", "wipe data on"), ("promotes", "promote"), ("moves_data", "move data on"), ("fences", "fence"),
+        ("stops", "stop"), ("restarts", "restart"), ("starts", "start"), ("changes", "change"),
+    ]
+
+    private(set) var lines: [Line] = []
+    /// The number of steps that the lines leave out, which are the least harmful.
+    private(set) var omitted = 0
+
+    init(_ changes: [PlannedChange]) {
+        for (effect, verb) in Self.verbs {
+            for isCertain in [true, false] {
+                let group = changes.filter { $0.effect == effect && $0.isCertain == isCertain }
+                if self.lines.count == Self.lineLimit {
+                    self.omitted += group.count
+                } else if !group.isEmpty {
+                    let action = "\(isCertain ? "Will" : "May") \(verb)"
+                    self.lines.append(Line(action: action, place: Self.place(of: group), steps: group.map(\.title)))
+                }
+            }
+        }
+    }
+
+    /// Names what the steps act on.
+    static func place(of changes: [PlannedChange]) -> String {
+        var seen: Set<String> = []
+        let known = changes.filter { $0.atMost == nil }.flatMap { $0.nodes ?? [] }.filter { seen.insert($0).inserted }
+        let open = changes.filter { $0.atMost != nil }
+        let candidates = open.flatMap { $0.nodes ?? [] }.filter { seen.insert($0).inserted }
+        var places = known.isEmpty ? [] : [known.brief]
+        if open.contains(where: { $0.nodes?.isEmpty ?? true }) {
+            places.append("nodes that are chosen later")
+        } else if !candidates.isEmpty {
+            let most = open.compactMap(\.atMost).reduce(0, +)
+            places.append("\(most < candidates.count ? "up to \(most)" : "any") of \(candidates.brief)")
+        }
+        let hostless = changes.filter { $0.nodes == nil }
+        places += hostless.contains { !$0.isRequest } ? ["the daemon's machine"] : []
+        places += hostless.contains { $0.isRequest } ? ["the target of a request"] : []
+        return places.joined(separator: ", and ")
+    }
+}

@@ -1,0 +1,65 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import HTTPService
+import RunVocabulary
+import WebAPI
+
+/// The history: a search of the runs, below plots of the problems.
+extension Console {
+    private static let outcomeFilters = [
+        "succeeded", "not_needed", "failed", "escalated", "cancelled", "unfinished", "waiting_for_approval",
+        "waiting_for_answer", "paused", "in_doubt",
+    ]
+
+    func runList(_ visit: Visit) async throws -> HTTPAnswer {
+        let zone = LocalZone(visit.request.cookie(LocalZone.cookie))
+        // `runbook` and `state` are the released names.
+        let text = visit[query: "q"] ?? visit[query: "search"] ?? visit[query: "runbook"]
+        var query = RunQuery(
+            runbook: visit[query: "only"],
+            state: visit[query: "outcome"] ?? visit[query: "state"],
+            before: visit[query: "before"]
+        )
+        (query.search, query.node) = (text, visit[query: "node"])
+        query.since = zone.time(visit[query: "since"], isEnd: false)
+        query.until = zone.time(visit[query: "until"], isEnd: true)
+        let filters: KeyValuePairs<String, String?> = [
+            "only": query.runbook, "q": text, "node": query.node, "outcome": query.state,
+            "since": visit[query: "since"], "until": visit[query: "until"],
+        ]
+        let pairs = filters.compactMap { name, value in value.map { "\(name)=\($0.percentEncoded)&" } }
+        func address(before: String?) -> String {
+            "runs?\(pairs.joined())before=\((before ?? "").percentEncoded)"
+        }
+        var fields: Fields = [
+            "isRuns": true, "q": text, "only": query.runbook, "node": query.node, "zone": zone.name,
+            "since": visit[query: "since"], "until": visit[query: "until"], "isFiltered": !pairs.isEmpty,
+            "outcomes": Self.outcomeFilters.map { state -> Fields in
+                ["value": state, "state": Fields.state(state), "isSelected": state == query.state]
+            },
+        ]
+        do throws(ControlFailure) {
+            let page = try await self.control.runs(query, as: visit.principal)
+            fields["list"] = Self.table(page.runs)
+            fields["older"] = page.next.map { address(before: $0) }
+            fields["note"] = page.note
+            if query.before == nil {
+                let history = try await self.control.problemHistory(query, as: visit.principal)
+                let period = try query.period(at: Instant(milliseconds: history.at))
+                let plot = ProblemPlot(history, period: period, offset: zone.milliseconds)
+                fields["plot"] = Fields(plot, completeSince: history.completeSince, in: zone)
+            }
+        } catch {
+            guard error.httpStatus == 400 else {
+                throw error
+            }
+            fields["refusal"] = error.detail
+            return visit.page("runs", title: "History", fields, status: error.httpStatus)
+        }
+        // A node filter reads journals, which is too slow to repeat after every event.
+        let live = query.node == nil ? address(before: query.before) : nil
+        return visit.page("runs", title: "History", fields, live: live)
+    }
+}

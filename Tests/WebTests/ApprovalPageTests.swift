@@ -1,0 +1,80 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import RunVocabulary
+import TestSupport
+import Testing
+
+@Suite struct ApprovalPageTests {
+    @Test func `only the steps on every path will run, and only the author's links are links`() async throws {
+        let runbook = """
+            runbook: clean
+            parameters: { note: { type: string, default: "[mine](https://other.example.com/)" } }
+            steps:
+              - id: ask
+                approve:
+                  message: |
+                    Before you go on:
+                    - read [the guide](https://wiki.example.com/guide)
+                    - note ${{ parameters.note }}
+                  from: [role:sre]
+                  timeout: 30m
+                  on_timeout: refused
+              - if: parameters.note == ''
+                then: [{ id: halt, run: { local: true, command: ["true"], effect: stops } }]
+              - { id: wipe, run: { local: true, command: ["true"], effect: wipes } }
+            """
+        let site = try Site(files: ["clean.yaml": runbook])
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let html = try await site.page("/runs/\(site.runAtGate().run)/approval", as: site.signIn("lin")).html
+        for text in [
+            "Will wipe data on <b>", "May stop <b>", "<b>Cannot be undone:</b> wipe",
+            #"<li>read <a href="https://wiki.example.com/guide""#, "<li>note [mine](https://other.example.com/)</li>",
+        ] {
+            #expect(html.contains(text), "\(text) in \(html)")
+        }
+    }
+
+    @Test func `a gate names the hosts that it covers, and says when they have recovered`() async throws {
+        let runbook = """
+            runbook: revive
+            targets: { web: { role: web }, none: { role: web, nodes: [web1] } }
+            triggers: [{ condition: "web.exists(n, n.health == 'down')", for: 1s }]
+            autonomy: automatic
+            steps:
+              - { id: ask, approve: { message: Go?, from: [role:sre], timeout: 30m, on_timeout: refused } }
+              - id: start
+                run: { targets: "web.filter(n, n.health == 'down')", command: ["true"], effect: starts }
+              - { id: spare, run: { targets: "none.filter(n, false)", command: ["true"], effect: restarts } }
+            """
+        let (web1, web2) = (try ClosedPort(), try ClosedPort())
+        web1.listenWithoutAnswering()
+        let site = try Site(files: ["revive.yaml": runbook])
+        let nodes = [("web1", web1), ("web2", web2)].map {
+            "{ name: \($0), host: 127.0.0.1, port: \($1.port), roles: [web] }"
+        }
+        let configuration = """
+            cluster: { name: shop, nodes: [\(nodes.joined(separator: ", "))] }
+            http: { listen: "127.0.0.1:\(site.port)" }
+            monitoring: { interval: 1s, down_after: 1, up_after: 1 }
+            watch: { runbooks: [revive.yaml] }
+            \(Site.people)
+
+            """
+        _ = try Selfheal.write(configuration, "selfheal.yaml", in: site.project.directory)
+        let daemon = try await site.serve()
+        defer { withExtendedLifetime(web1) { daemon.signal(SIGKILL) } }
+        let lin = try await site.signIn("lin")
+        let list = try await site.page("/runs?outcome=waiting_for_approval", as: lin) { $0.contains("rows runs") }.html
+        let path = "/\(try #require(list.firstMatch(of: /runs\/\d[\w-]+/)).0)/approval"
+        let html = try await site.page(path, as: lin).html
+        for text in ["web2 is down", "Will start <b>web2</b>", "Not listed: 1 step without a node"] {
+            #expect(html.contains(text), "\(text) in \(html)")
+        }
+        web2.listenWithoutAnswering()
+        let later = try await site.page(path, as: lin) { $0.contains("web2 has recovered") }.html
+        #expect(later.contains("may no longer be needed") && later.contains("2 of 2 monitored nodes up"))
+    }
+}
