@@ -68,14 +68,6 @@
     }
   }
 
-  function showCurrentStep() {
-    const step = document.querySelector("#graph [aria-current]");
-    if (step) {
-      const box = document.getElementById("graph");
-      box.scrollTop += step.getBoundingClientRect().top - box.getBoundingClientRect().top - box.clientHeight / 2;
-    }
-  }
-
   /**
    * Replaces a region's content, and keeps its open details, its focus and its scroll position.
    * @param {HTMLElement} region @param {HTMLElement} fresh
@@ -99,9 +91,6 @@
       }
     }
     region.scrollTop = isAtEnd && "follow" in region.dataset ? region.scrollHeight : top;
-    if (region.id === "graph") {
-      showCurrentStep();
-    }
   }
 
   /**
@@ -190,7 +179,6 @@
   }
   localize(document);
   announceZone();
-  showCurrentStep();
   showTimeLeft();
   setInterval(showTimeLeft, 1000);
   if (live) {

@@ -7,6 +7,8 @@ import TestSupport
 import Testing
 
 @Suite struct ApprovalPageTests {
+    private static let hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPcFOxABLiAVxMFVPWLVIW4t94zcDdhHY7yA43ZWPm7+"
+
     @Test func `only the steps on every path will run, and only the author's links are links`() async throws {
         let runbook = """
             runbook: clean
@@ -40,32 +42,35 @@ import Testing
     @Test func `a gate names the hosts that it covers, and says when they have recovered`() async throws {
         let runbook = """
             runbook: revive
-            targets: { web: { role: web }, none: { role: web, nodes: [web1] } }
+            targets: { web: { role: web } }
             triggers: [{ condition: "web.exists(n, n.health == 'down')", for: 1s }]
             autonomy: automatic
             steps:
               - { id: ask, approve: { message: Go?, from: [role:sre], timeout: 30m, on_timeout: refused } }
               - id: start
                 run: { targets: "web.filter(n, n.health == 'down')", command: ["true"], effect: starts }
-              - { id: spare, run: { targets: "none.filter(n, false)", command: ["true"], effect: restarts } }
+              - { id: spare, run: { targets: "web.filter(n, n.health == 'up' && n.name == 'web2')", command: ["true"], effect: restarts } }
             """
-        let (web1, web2) = (try ClosedPort(), try ClosedPort())
+        let (web1, web2, ssh) = (try ClosedPort(), try ClosedPort(), try ClosedPort())
         web1.listenWithoutAnswering()
         let site = try Site(files: ["revive.yaml": runbook])
         let nodes = [("web1", web1), ("web2", web2)].map {
-            "{ name: \($0), host: 127.0.0.1, port: \($1.port), roles: [web] }"
+            "{ name: \($0), host: 127.0.0.1, port: \($1.port), roles: [web], ssh: { host_key: '\(Self.hostKey)' } }"
         }
         let configuration = """
             cluster: { name: shop, nodes: [\(nodes.joined(separator: ", "))] }
             http: { listen: "127.0.0.1:\(site.port)" }
             monitoring: { interval: 1s, down_after: 1, up_after: 1 }
             watch: { runbooks: [revive.yaml] }
+            ssh: { user: ops, port: \(ssh.port), identity_file: key }
             \(Site.people)
 
             """
+        let keygen = ["-q", "-t", "ed25519", "-N", "", "-f", "\(site.project.directory)/key"]
+        _ = try await Running(keygen, program: "/usr/bin/ssh-keygen").end()
         _ = try Selfheal.write(configuration, "selfheal.yaml", in: site.project.directory)
         let daemon = try await site.serve()
-        defer { withExtendedLifetime(web1) { daemon.signal(SIGKILL) } }
+        defer { withExtendedLifetime((web1, ssh)) { daemon.signal(SIGKILL) } }
         let lin = try await site.signIn("lin")
         let list = try await site.page("/runs?outcome=waiting_for_approval", as: lin) { $0.contains("rows runs") }.html
         let path = "/\(try #require(list.firstMatch(of: /runs\/\d[\w-]+/)).0)/approval"

@@ -101,8 +101,8 @@ struct BrowserIncidentTests {
             web2.listenWithoutAnswering()
             try await browser.shows("succeeded", in: "#heading")
             try await self.inspect(browser)
-            try await browser.click("a[href$='/report']")
-            try await browser.shows("approved by lin")
+            try await browser.click("#report")
+            try await browser.shows("lin", in: ".report article")
             try await self.inspect(browser)
 
             let lin = try await site.signIn("lin")

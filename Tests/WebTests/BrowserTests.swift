@@ -35,7 +35,6 @@ struct BrowserTests {
             try await ada.click("#approve")
             try await ada.shows("1 of 2", in: "#heading")
             try await ada.shows("<img src=x>", in: "#timeline")
-            try await ada.shows("waiting", in: "#graph [aria-current]")
             #expect(try await ada.faults() == [])
 
             try await ada.emulate(phone: false)
@@ -77,6 +76,8 @@ struct BrowserTests {
             try await browser.type(Self.markup, into: "[name='value.who']")
             try await browser.click("#simulate")
             try await browser.shows("Median", in: "#simulation")
+            #expect(try await browser.faults() == [])
+            try await browser.click("#show-plan")
             try await browser.shows("<img src=x>", in: "#plan")
             #expect(try await browser.faults() == [])
             try await browser.click("#start")
@@ -84,6 +85,7 @@ struct BrowserTests {
             #expect(try await browser.faults() == [])
 
             try await browser.open("\(site.address)/runbooks/clean")
+            try await browser.follow("#show-plan")
             try await browser.click("#start")
             try await browser.shows("Waiting for approval", in: "#heading")
             try await browser.type("not today", into: "[name=reason]")
