@@ -3,10 +3,10 @@
 # make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
 # make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
 # make test-failover   runs every fault story of the failover with etcd and with Consul (docs/kafka/failover.md)
-# make test-failover KAFKA_HOME=DIR   fails over and back with real MirrorMaker and clients; select with CASES= (docs/kafka/mirrormaker.md)
-# make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/on-call/diagnose.md)
+# make test-failover KAFKA_HOME=DIR   fails over and back with real MirrorMaker and clients; select with CASES= (docs/tested.md)
+# make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/tested.md)
 # make test            runs every test, including those with real servers
-# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers, then the game day; select with MODES=, CASES= and FAULTS= (docs/kafka/game-day.md)
+# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers, then the game day; select with MODES=, CASES= and FAULTS= (docs/kafka/incidents.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/get-started/install.md)
 # make package         builds the Debian package, the rpm and the tarball in dist/; BINARY=FILE packages an existing release build
 # make test-release    runs the tests of the operators' commands against the release build

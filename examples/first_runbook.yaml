@@ -1,5 +1,5 @@
-# A first runbook: after an approval, start the lab's ZooKeeper members that are down, one at a time. docs/get-started/tutorial.md
-# explains it.
+# A first runbook: after an approval, start the lab's ZooKeeper members that are down, one at a time.
+# docs/write-runbooks/writing.md explains it.
 runbook: first_runbook
 title: Start the members that are down
 

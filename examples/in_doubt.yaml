@@ -1,4 +1,4 @@
-# Shows what happens to a command without a receipt if the engine crashes while it runs. See docs/on-call/operating.md.
+# Shows what happens to a command without a receipt if the engine crashes while it runs. See docs/on-call/runs.md.
 runbook: in_doubt
 title: A command whose outcome is unknown after a crash
 

@@ -158,13 +158,13 @@ notifications:
     chat: { kind: slack, url: "${SLACK_URL}" }
     record: { kind: file, path: /var/log/selfheal/notices.jsonl }
 
-# The runbooks that 'selfheal serve' starts automatically, their approvers and its notifications. See docs/write-runbooks/watching.md.
+# The runbooks that 'selfheal serve' starts automatically, their approvers and its notifications. See docs/write-runbooks/triggers.md.
 watch:
   # runbooks: [runbooks/zookeeper_quorum_loss.yaml]
   ask: { from: ["role:on_call"], timeout: 30m }
   channels: [oncall]
 
-# The journal of all runs, from which the engine resumes after a restart. To back it up, see docs/on-call/operating.md.
+# The journal of all runs, from which the engine resumes after a restart. To back it up, see docs/production/backup.md.
 store:
   folder: /var/lib/selfheal
 

@@ -34,7 +34,7 @@ people:
 
 notifications:
   channels:
-    # The built-in runbooks notify this channel. Other kinds are email, slack and webhook.
+    # The built-in runbooks notify this channel. Other kinds are smtp, slack and webhook.
     oncall: { kind: file, path: /var/log/selfheal/notices.jsonl }
 
 watch:

@@ -15,7 +15,7 @@ struct CommandReference {
         }
         let head = [
             Markdown.notice(source: "the command-line help"), "# Command reference",
-            "Every command also takes `--help`. [Commands](../on-call/commands.md) has an overview and the exit statuses.",
+            "Every command also takes `--help`. Most use the same [exit statuses](../on-call/tasks.md#exit-statuses).",
             Markdown.table(["Command", "Purpose"], index),
         ]
         return (head + commands.flatMap(Self.section)).joined(separator: "\n\n") + "\n"

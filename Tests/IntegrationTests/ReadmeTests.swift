@@ -15,7 +15,7 @@ import Testing
         var testDescription: String { "\(self.page): \(self.words.joined(separator: " "))" }
     }
 
-    private static let pages = ["README.md", "docs/get-started/tutorial.md", "docs/language/expressions.md"]
+    private static let pages = ["README.md", "docs/write-runbooks/writing.md", "docs/language/expressions.md"]
 
     /// The commands that only read files.
     private static let harmless: Set<String> = ["check", "eval", "explain", "graph", "simulate", "test"]
@@ -83,10 +83,8 @@ import Testing
         #expect(page.contains("```yaml\n\(file)```"))
     }
 
-    @Test(arguments: ["README.md", "docs/get-started/tutorial.md"])
-    func `the excerpt of the first runbook matches its file`(
-        path: String
-    ) throws {
+    @Test func `the excerpt of the first runbook matches its file`() throws {
+        let path = "docs/write-runbooks/writing.md"
         let page = try String(contentsOfFile: "\(Selfheal.repository)/\(path)", encoding: .utf8)
         let file = try String(contentsOfFile: "\(Selfheal.repository)/examples/first_runbook.yaml", encoding: .utf8)
         let match = try #require(page.firstMatch(of: /\n```\n(  - title: Is every member serving[^`]+)```\n/))

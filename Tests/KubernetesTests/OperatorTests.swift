@@ -9,7 +9,7 @@ extension OnKubernetes {
     @Suite struct OperatorTests {
         /// The first example of the documentation.
         private static func example() throws -> String {
-            let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/production/operator.md", encoding: .utf8)
+            let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/production/deploy.md", encoding: .utf8)
             return String(try #require(page.firstMatch(of: /(?s)```yaml\n(apiVersion: kafkahealing.*?)```/)).1)
         }
 

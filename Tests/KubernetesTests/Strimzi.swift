@@ -131,7 +131,7 @@ struct Strimzi: Sendable {
 
     /// Returns the example's `config`, with this test's port, files and channel, and timeouts for a busy machine.
     private static func configuration(port: UInt16) throws -> String {
-        let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/kafka/strimzi.md", encoding: .utf8)
+        let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/integrations/kubernetes.md", encoding: .utf8)
         let example = String(try #require(page.firstMatch(of: /(?s)\nconfig:\n(.*?)```/)).1)
         let changes = [
             ("9093", "\(port)"), ("/run/secrets/selfheal/", ""), ("ca.crt", "user.crt"),

@@ -8,7 +8,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Tests that the examples in docs/write-runbooks/watching.md behave as documented.
+/// Tests that the examples in docs/write-runbooks/triggers.md behave as documented.
 @Suite struct ConditionTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
     private static let up: [String: Fact] = ["serving": .bool(true)]
@@ -16,7 +16,7 @@ import Testing
     /// Returns the documented runbook with only one of its triggers.
     private static func plan(trigger: Int) throws -> Plan {
         let page = URL(filePath: #filePath).deletingLastPathComponent().appending(
-            path: "../../docs/write-runbooks/watching.md"
+            path: "../../docs/write-runbooks/triggers.md"
         )
         let text = try String(contentsOf: page.standardizedFileURL, encoding: .utf8)
         let begin = try #require(text.range(of: "runbook: what_can_be_said"))

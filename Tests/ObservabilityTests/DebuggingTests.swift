@@ -74,7 +74,7 @@ import Testing
         try await daemon.writes("run_ended")
         #expect(!daemon.output.contains(/"level":"(info|debug|trace)"/))
 
-        let words = try example(startingWith: "selfheal debug --level", in: "on-call/debugging.md").prefix {
+        let words = try example(startingWith: "selfheal debug --level", in: "on-call/troubleshooting.md").prefix {
             $0 != "\n"
         }
         let changed = try await Selfheal.run(
@@ -199,7 +199,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (try example(startingWith: "logging:", in: "on-call/debugging.md"), ""),
+        (try example(startingWith: "logging:", in: "on-call/troubleshooting.md"), ""),
         ("logging: { audit: { enabled: true } }", ""),
         ("debug_mode: true\nprofiling_enabled: true", ""),
         ("logging: { audit: { enabled: false, file: x } }", "RB0500"),

@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test func `the documented variables turn tracing on`() throws {
-        let lines = try example(startingWith: "OTEL_", in: "integrations/tracing.md").split(separator: "\n")
+        let lines = try example(startingWith: "OTEL_", in: "production/observability.md").split(separator: "\n")
         let pairs = lines.map { $0.split(separator: "=", maxSplits: 1).map(String.init) }
         let variables = Dictionary(uniqueKeysWithValues: pairs.map { ($0[0], $0[1]) })
         let (settings, warnings) = TraceSettings.read { variables[$0] }

@@ -101,7 +101,10 @@ import Testing
     }
 
     @Test func `the manual shows what its example prints`() throws {
-        let blocks = try TestFixture.text("docs/production/escalation.md").components(separatedBy: "\n```")
+        let page = try TestFixture.text("docs/integrations/notifications.md")
+        let blocks = try #require(page.components(separatedBy: "\n## Escalation\n").last).components(
+            separatedBy: "\n```"
+        )
         let rules = try Self.rules(String(blocks[1].dropFirst("yaml".count)))
         let report = try Self.run(
             "timeline: [{ at: 1s, kill: zk3 }], expect: { outcome: escalated }",

@@ -89,9 +89,9 @@ import Testing
         #expect(!incident.guarded.acts.contains { $0.contains("at once") }, "\(incident.guarded.acts)")
     }
 
-    @Test func `the table fits a terminal, lists every incident, and matches the documentation`() throws {
+    @Test func `the table fits a terminal, lists every incident, and matches the shipped results`() throws {
         let table = Incident.table(try Self.names.map { try Self.incident($0) })
-        #expect(try TestFixture.text("docs/write-runbooks/incidents.md").contains(table), "\(table)")
+        #expect(try TestFixture.text("examples/incidents/results.txt").contains(table), "\(table)")
         #expect(table.split(separator: "\n").allSatisfy { $0.count <= 124 }, "\(table)")
         for name in Self.names {
             #expect(table.contains(name.prefix(30)), "\(name)")

@@ -7,7 +7,7 @@ import RunbookSource
 import RunbookTesting
 import Testing
 
-/// Runs the test examples in docs/write-runbooks/testing.md and the tutorial.
+/// Runs the test examples in docs/write-runbooks/testing.md and docs/write-runbooks/writing.md.
 @Suite struct PageTests {
     /// A fenced code block.
     private struct Block {
@@ -59,8 +59,8 @@ import Testing
         #expect(try #require(third.coverage.first).exempted.count == 1)
     }
 
-    @Test func `the tutorial's case is the shipped one, and so is its report`() throws {
-        let blocks = try Self.blocks(of: "docs/get-started/tutorial.md")
+    @Test func `the first runbook's case is the shipped one, and so is its report`() throws {
+        let blocks = try Self.blocks(of: "docs/write-runbooks/writing.md")
         let index = try #require(blocks.firstIndex { $0.language == "yaml" && $0.text.hasPrefix("  - case:") })
         let tests = try TestFixture.text("examples/first_runbook.test.yaml")
         for line in blocks[index].text.split(separator: "\n") {

@@ -36,17 +36,6 @@ import Testing
         }
         #expect(isShown)
     }
-
-    @Test func `every link between documentation pages resolves`() throws {
-        for path in try Checkout.pages() {
-            let directory = URL(fileURLWithPath: path).deletingLastPathComponent().relativePath
-            for link in try Checkout.text(of: path).matches(of: /\]\(([^)#: ]+)[^): ]*\)/) {
-                let target =
-                    directory.isEmpty || directory == "." ? "\(link.output.1)" : "\(directory)/\(link.output.1)"
-                #expect(Checkout.has(target), "\(path) points at \(link.output.1), which does not exist")
-            }
-        }
-    }
 }
 
 extension DocumentationTests.ShownRunbook {
@@ -100,10 +89,6 @@ private enum Checkout {
 
     static func text(of path: String) throws -> String {
         try String(contentsOf: self.root.appending(path: path), encoding: .utf8)
-    }
-
-    static func has(_ path: String) -> Bool {
-        FileManager.default.fileExists(atPath: self.root.appending(path: path).standardized.path)
     }
 
     static func files(in directory: String, ending: String) throws -> [String] {

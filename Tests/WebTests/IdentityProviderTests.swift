@@ -8,7 +8,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// Signs in with the examples of docs/production/sso.md, through a mock that sends each provider's claims.
+/// Signs in with the examples of docs/production/security.md, through a mock that sends each provider's claims.
 @Suite struct IdentityProviderTests {
     private struct Claims: JWTPayload {
         let json: JSON
@@ -35,7 +35,7 @@ import Testing
         var issuer: String { "http://127.0.0.1:\(self.server.port)" }
 
         init(_ heading: String) async throws {
-            let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/production/sso.md", encoding: .utf8)
+            let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/production/security.md", encoding: .utf8)
             let section = try #require(page.components(separatedBy: "### \(heading)\n").dropFirst().first)
             let example = section.components(separatedBy: "```")[1].dropFirst("yaml\n".count)
             let documents = self.documents

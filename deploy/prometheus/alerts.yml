@@ -1,4 +1,4 @@
-# Alert rules for Selfheal; see docs/production/dashboards.md. The first rule expects the scrape job to be named 'selfheal'.
+# Alert rules for Selfheal; see docs/production/observability.md. The first rule expects the scrape job to be named 'selfheal'.
 groups:
   - name: selfheal
     rules:

@@ -1,4 +1,4 @@
-# A failover from east to west and back, with the MirrorMaker files beside this one (docs/kafka/mirrormaker.md).
+# A failover from east to west and back, with the MirrorMaker files beside this one (docs/kafka/mirroring.md).
 cluster:                                   # the nodes outside both clusters
   name: site
   nodes:

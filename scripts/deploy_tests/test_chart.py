@@ -88,7 +88,7 @@ class ChartTests(Case):
 
     def test_the_examples_for_kubernetes_and_strimzi_are_valid_values(self) -> None:
         plain = {"config": documents(example("integrations/kubernetes.md", "selfheal.yaml"))[0]}
-        for values in (plain, example("kafka/strimzi.md", "strimzi.yaml")):
+        for values in (plain, example("integrations/kubernetes.md", "strimzi.yaml")):
             self.write("values.yaml", values)
             text = self.render()["ConfigMap heal-selfheal"]["data"]["selfheal.yaml"]
             watch = documents(text)[0]["watch"]

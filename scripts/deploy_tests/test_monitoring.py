@@ -55,7 +55,7 @@ class MonitoringTests(RunbookCase):
         run("promtool", "test", "rules", tests)
         self.assertEqual(set(re.findall(r"alertname: (\w+)", tests.read_text())), set(ALERTS))
         for name in ALERTS:
-            self.assertIn(f"`{name}`", (ROOT / "docs/production/dashboards.md").read_text())
+            self.assertIn(f"`{name}`", (ROOT / "docs/production/observability.md").read_text())
 
     def test_every_query_returns_data_after_a_heal(self) -> None:
         self.start_servers()

@@ -1,1 +1,1 @@
-"""The game day on real Kafka, which scripts/game-day runs (docs/kafka/game-day.md)."""
+"""The game day on real Kafka, which scripts/game-day runs (docs/kafka/incidents.md)."""

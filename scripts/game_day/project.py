@@ -9,7 +9,7 @@ from . import wire
 from .lab import BROKERS, GROUP, Lab
 from .support import Failure, run
 
-# Everything that the day shortens, for all faults alike. docs/kafka/game-day.md repeats these values.
+# Everything that the day shortens, for all faults alike. docs/kafka/incidents.md repeats these values.
 SHORTENED: dict[str, dict[str, object]] = {
     "restart_service": {"settle_time": "5s"},
     "cascade_failure": {"settle_time": "5s", "inter_recovery_delay": "5s"},

@@ -193,7 +193,7 @@ class Site:
         return text
 
     def start_mirror(self) -> None:
-        """Sets up both mirror hosts as docs/kafka/mirrormaker.md describes, and starts the mirror into west."""
+        """Sets up both mirror hosts as docs/kafka/mirroring.md describes, and starts the mirror into west."""
         if self.uses_connect:
             for datacenter in self.datacenters:
                 self._start_worker(datacenter)

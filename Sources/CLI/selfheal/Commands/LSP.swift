@@ -20,7 +20,8 @@ struct LSP: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lsp",
         abstract: "Run the language server on standard input and output.",
-        discussion: "Editors start this command. See docs/write-runbooks/editors.md for the setup."
+        discussion:
+            "Editors start this command. For the setup, see docs/write-runbooks/editors.md in /usr/share/doc/selfheal or in the sources."
     )
 
     @Flag(help: "Ignored. Some editors pass it.")

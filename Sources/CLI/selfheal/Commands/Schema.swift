@@ -13,7 +13,8 @@ struct SchemaCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "schema",
         abstract: "Print the JSON Schema of a file format.",
-        discussion: "Editors use it to complete and validate YAML. See docs/write-runbooks/editors.md."
+        discussion:
+            "Editors use it to complete and validate YAML. See docs/write-runbooks/editors.md in /usr/share/doc/selfheal or in the sources."
     )
 
     enum Kind: String, CaseIterable, ExpressibleByArgument {

@@ -68,7 +68,7 @@ extension KeyTable {
     private static let takeoverRecovery = KeyTable(
         "takeover_recovery",
         [
-            Key("auto_recovery", .flag, default: true, "Whether healing resumes without 'selfheal thaw'."),
+            Key("auto_recovery", .flag, default: true, "Whether healing resumes without 'selfheal unfreeze'."),
             Key("recovery_delay_minutes", .int(0...1_440), default: 10, "The time for which healing stays frozen."),
             Key(
                 "validation_timeout_minutes",
