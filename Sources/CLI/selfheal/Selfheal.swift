@@ -12,47 +12,40 @@ struct Selfheal: AsyncParsableCommand {
         version: Selfheal.version,
         groupedSubcommands: [
             CommandGroup(
-                name: "Runbooks",
+                name: "Everyday",
                 subcommands: [
-                    Check.self, Eval.self, Explain.self, Graph.self, LSP.self, New.self, PlanCommand.self, Verify.self,
-                    Simulate.self, TestCommand.self, Incidents.self, SchemaCommand.self, LibraryCommand.self,
+                    Init.self, Check.self, TestCommand.self, Run.self, StatusCommand.self, Approve.self, Runs.self,
+                    Show.self, MaintenanceCommand.self, FreezeCommand.self,
                 ]
             ),
             CommandGroup(
-                name: "Runs",
+                name: "On-call",
                 subcommands: [
-                    Run.self, Exec.self, PauseCommand.self, Resume.self, RetryCommand.self, Runs.self, Show.self,
-                    ReplayCommand.self,
+                    Why.self, Diagnose.self, Deny.self, Confirm.self, Answer.self, Acknowledge.self, PauseCommand.self,
+                    Resume.self, RetryCommand.self, Cancel.self, Settle.self, CloseCommand.self, Unfreeze.self,
+                    Exec.self, ProbeCommand.self, Report.self, LoginLink.self,
                 ]
             ),
             CommandGroup(
-                name: "Daemon",
+                name: "Authoring",
                 subcommands: [
-                    Serve.self, StatusCommand.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self, Notify.self,
-                    MaintenanceCommand.self,
-                    ClusterCommand.self, KubernetesOperator.self, DebugCommand.self, SupportBundleCommand.self,
+                    New.self, LibraryCommand.self, PlanCommand.self, Simulate.self, Verify.self, ReplayCommand.self,
+                    Graph.self, Eval.self, Explain.self, SchemaCommand.self, LSP.self, Incidents.self, Lab.self,
                 ]
             ),
             CommandGroup(
-                name: "Setup",
-                subcommands: [
-                    Init.self, InventoryCommand.self, ConfigCommand.self, DoctorCommand.self, ProbeCommand.self,
-                    StoreCommand.self, Capacity.self,
-                ]
+                name: "Kafka",
+                subcommands: [KafkaCommand.self, FailoverCommandLine.self]
             ),
             CommandGroup(
-                name: "Operator",
+                name: "Administration",
                 subcommands: [
-                    Approve.self, Deny.self, Confirm.self, Answer.self, Acknowledge.self, Cancel.self, Settle.self,
-                    CloseCommand.self,
-                    KafkaCommand.self, FailoverCommandLine.self,
-                    TokenCommand.self,
-                    LoginLink.self, AuditCommand.self,
+                    Serve.self, DoctorCommand.self, ConfigCommand.self, InventoryCommand.self, Notify.self,
+                    TokenCommand.self, AuditCommand.self, BackupCommand.self, Restore.self, StoreCommand.self,
+                    ClusterCommand.self, Capacity.self, Logs.self, DebugCommand.self, SupportBundleCommand.self,
+                    KubernetesOperator.self,
                 ]
             ),
-            CommandGroup(name: "Incidents", subcommands: [Diagnose.self, Report.self]),
-            CommandGroup(name: "Backups", subcommands: [BackupCommand.self, Restore.self]),
-            CommandGroup(name: "Lab", subcommands: [Lab.self]),
         ]
     )
 }

@@ -52,7 +52,7 @@ package enum InventoryFile {
     /// Finds `ansible.cfg` as Ansible does, and also in the inventory's directory and the two above it.
     private static func settingsPath(beside base: String, _ inventory: inout AnsibleInventory) -> String? {
         if let path = SecretReading.variable("ANSIBLE_CONFIG"), !path.isEmpty {
-            return TestFiles.names(in: path).isEmpty ? path : path + "/ansible.cfg"
+            return FileTree.names(in: path).isEmpty ? path : path + "/ansible.cfg"
         }
         for directory in ["", base, base + "../", base + "../../"] where access(directory + "ansible.cfg", F_OK) == 0 {
             var status = stat()
@@ -70,11 +70,11 @@ package enum InventoryFile {
 
     /// Returns a directory's entries without hidden files and backups, which Ansible ignores too.
     private static func entries(in directory: String) -> [String] {
-        TestFiles.names(in: directory).filter { !$0.hasPrefix(".") && !$0.hasSuffix("~") }
+        FileTree.names(in: directory).filter { !$0.hasPrefix(".") && !$0.hasSuffix("~") }
     }
 
     private static func files(at path: String, depth: Int) -> [String] {
-        guard depth < self.depthLimit, !TestFiles.names(in: path).isEmpty else {
+        guard depth < self.depthLimit, !FileTree.names(in: path).isEmpty else {
             return [path]
         }
         return self.entries(in: path).flatMap { name -> [String] in

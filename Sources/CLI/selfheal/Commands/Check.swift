@@ -9,6 +9,7 @@ import RunReports
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
+import SelfhealEngine
 
 struct Check: ParsableCommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
@@ -18,17 +19,22 @@ struct Check: ParsableCommand {
         case github
     }
 
+    private static let namedSkips = 5
+
     static let configuration = CommandConfiguration(
         commandName: "check",
         abstract: "Check runbooks, tests, scenarios and configurations for errors.",
         discussion: """
             If one of the files is a configuration, the runbooks are also checked against it.
 
+            A directory stands for the runbooks, tests, scenarios and files named selfheal.yaml in and below it, down \
+            to 8 levels and without hidden ones. --watch does not notice files that are added later.
+
             Exit status: 0 without errors, 1 with errors, 2 if no file was given. With --watch it runs until Ctrl-C.
             """
     )
 
-    @Argument(help: "The files to check.")
+    @Argument(help: "The files and directories to check.")
     var files: [String]
 
     @Option(help: "The output format.")
@@ -57,7 +63,9 @@ struct Check: ParsableCommand {
             configuration = configurations.count == 1 ? configurations[0] : configurations.isEmpty ? configuration : nil
             return configuration.map { found in loaded.map { $0.compared(with: found) } } ?? loaded
         }
-        let loaded = load(self.files)
+        let (named, skipped) = try self.expandDirectories()
+        let loaded = load(named)
+        Self.mention(skipped, unlessReadBy: loaded)
         guard self.watch else {
             let isFine = Self.report(loaded, self.format, strict: self.strict)
             // Exit without freeing memory, which is faster.
@@ -65,12 +73,12 @@ struct Check: ParsableCommand {
                 Glibc.exit((isFine ? ExitCode.success : ExitCode.negativeResult).rawValue)
             }
         }
-        var read = Dictionary(zip(self.files, loaded.map { $0.files.map(\.path) })) { first, _ in first }
-        var watch = try FileWatch(self.files + read.values.joined())
+        var read = Dictionary(zip(named, loaded.map { $0.files.map(\.path) })) { first, _ in first }
+        var watch = try FileWatch(named + read.values.joined())
         _ = Self.report(loaded, self.format, strict: self.strict)
         while true {
             let changed = try watch.nextChange()
-            let files = self.files.filter {
+            let files = named.filter {
                 changed.contains($0) || read[$0]?.contains(where: changed.contains) == true
             }
             let loaded = load(files)
@@ -82,6 +90,42 @@ struct Check: ParsableCommand {
             Terminal.printMessage("")
             _ = Self.report(loaded, self.format, strict: self.strict)
         }
+    }
+
+    /// Replaces each directory with its files, or exits with status 1 if it has none.
+    private func expandDirectories() throws -> (named: [String], skipped: [String]) {
+        var named: [String] = []
+        var skipped: [String] = []
+        for path in self.files {
+            guard FileTree.exists(path) else {
+                named.append(path)
+                continue
+            }
+            do {
+                let directory = try ProjectDirectory(path)
+                named += directory.own.filter { !self.files.contains($0) }
+                skipped += directory.others.filter { !self.files.contains($0) }
+            } catch {
+                Terminal.printMessage("'\(path.printable)' cannot be checked: \(error.reason)")
+                throw ExitCode.negativeResult
+            }
+        }
+        return (named, skipped)
+    }
+
+    /// Names the YAML files that were not checked, so that they do not seem to have passed.
+    private static func mention(_ skipped: [String], unlessReadBy loaded: [RunbookFile]) {
+        guard !skipped.isEmpty else {
+            return
+        }
+        let read = Set(loaded.flatMap(\.files).map(\.path.absolutePath))
+        let rest = skipped.filter { !read.contains($0.absolutePath) }
+        guard !rest.isEmpty else {
+            return
+        }
+        let names = rest.prefix(Self.namedSkips).map(\.printable).joined(separator: ", ")
+        let more = rest.count > Self.namedSkips ? " and \(rest.count - Self.namedSkips) more" : ""
+        Terminal.printMessage("skipped, as not a runbook, test, scenario or selfheal.yaml: \(names)\(more)")
     }
 
     /// Prints the diagnostics, and returns whether the check passed.

@@ -51,7 +51,7 @@ struct Incidents: ParsableCommand {
     /// The working directory's incidents take precedence over the embedded ones.
     private var directory: String {
         self.incidentFolder
-            ?? (TestFiles.names(in: "examples/incidents").isEmpty ? EmbeddedFiles.incidents : "examples/incidents")
+            ?? (FileTree.names(in: "examples/incidents").isEmpty ? EmbeddedFiles.incidents : "examples/incidents")
     }
 
     /// Returns the path of a guarded runbook, which is the built-in one unless the user has a copy.
@@ -73,7 +73,7 @@ struct Incidents: ParsableCommand {
     }
 
     func run() throws {
-        let names = TestFiles.names(in: self.directory).filter { $0.hasSuffix(Self.ending) }
+        let names = FileTree.names(in: self.directory).filter { $0.hasSuffix(Self.ending) }
             .map { String($0.dropLast(Self.ending.count)) }
         // A renamed incident keeps its old name as symbolic links, and must be simulated only once.
         var seen: Set<[[UInt8]]> = []

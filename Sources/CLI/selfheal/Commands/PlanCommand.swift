@@ -26,7 +26,7 @@ struct PlanCommand: AsyncParsableCommand {
     /// Commands are never shortened.
     fileprivate static let room = max(60, Terminal.width(of: STDOUT_FILENO) - 30)
 
-    @Argument(help: "The runbook's file, or with --server its name.")
+    @Argument(help: "The runbook's name or file. With --server, only a name.")
     var file: String
 
     @OptionGroup var configuration: ConfigurationOption
@@ -56,12 +56,13 @@ struct PlanCommand: AsyncParsableCommand {
                 self.format
             )
         }
+        let file = try self.configuration.runbookPath(for: self.file)
         let (all, incomplete) =
-            try self.configuration.standalone(toRun: self.file).map { ($0, [IncompleteChannel]()) }
+            try self.configuration.standalone(toRun: file).map { ($0, [IncompleteChannel]()) }
             ?? self.configuration.loadWithIncompleteChannels()
         let configuration = try all.selectingOrExit(self.cluster.name)
         let fitting = try PreparedRun.load(
-            self.file,
+            file,
             run: RunID("plan"),
             parameters: self.parameters,
             configuration,

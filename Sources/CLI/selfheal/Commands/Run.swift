@@ -20,6 +20,9 @@ struct Run: AsyncParsableCommand {
         commandName: "run",
         abstract: "Run a runbook and follow its progress.",
         discussion: """
+            A name is looked up in 'watch.runbooks' and 'watch.manual', and then among the files beside the \
+            configuration and below its directory 'runbooks'.
+
             Progress goes to standard error, and the run's id and outcome to standard output. Ctrl-C cancels the run \
             and stops its commands. If 'selfheal serve' holds the store, the daemon executes the run, which \
             continues without this terminal.
@@ -29,7 +32,7 @@ struct Run: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "The runbook's file, or with --server its name.")
+    @Argument(help: "The runbook's name or file. With --server, only a name.")
     var file: String
 
     @OptionGroup var configuration: ConfigurationOption
@@ -95,10 +98,11 @@ struct Run: AsyncParsableCommand {
                 showsExpressions: self.expressions.isSet
             )
         }
-        let (all, incomplete) = try await self.loadConfiguration()
+        let file = try self.configuration.runbookPath(for: self.file)
+        let (all, incomplete) = try await self.loadConfiguration(toRun: file)
         let configuration = try all.selectingOrExit(self.cluster.name)
         var binding = try PreparedRun.load(
-            self.file,
+            file,
             run: RunNaming.fresh(),
             parameters: self.parameters,
             secretFiles: self.parameterFiles,
@@ -111,7 +115,7 @@ struct Run: AsyncParsableCommand {
         binding.isStepwise = self.step ? true : nil
         let remoteSession = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
         try await self.configuration.refuseSettings(ignoredBy: remoteSession)
-        try await remoteSession.submitToDaemon(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
+        try await remoteSession.submitToDaemon(binding, source: TextFile.text(of: file), isAnyway: self.anyway)
         guard incomplete == nil else {
             Terminal.printMessage("the run was not started: the daemon has stopped, and the configuration lacks values")
             throw ExitCode.weFailed
@@ -123,7 +127,7 @@ struct Run: AsyncParsableCommand {
         if !self.anyway {
             try await session.refuseIfInterrupted(of: binding.plan.runbook, inCluster: binding.inventory.home)
         }
-        try await session.begin(binding, source: self.file)
+        try await session.begin(binding, source: file)
         try await session.finish(binding.run, despiteDoubt: self.anyway)
     }
 
@@ -142,8 +146,8 @@ struct Run: AsyncParsableCommand {
         Terminal.output(self.format == .json ? report.json.prettyText : report.summary.joined(separator: "\n"))
     }
 
-    private func loadConfiguration() async throws -> (SelfhealConfiguration, [IncompleteChannel]?) {
-        if let standalone = try self.configuration.standalone(toRun: self.file) {
+    private func loadConfiguration(toRun file: String) async throws -> (SelfhealConfiguration, [IncompleteChannel]?) {
+        if let standalone = try self.configuration.standalone(toRun: file) {
             return (standalone, nil)
         }
         return self.dryRun ? (try self.configuration.load(), nil) : try await self.configuration.loadForRun()
