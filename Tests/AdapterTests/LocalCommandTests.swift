@@ -141,7 +141,7 @@ import Testing
             }
         }
         let used = acts.filter { !machine.receipt("own.0", of: $0).isEmpty }
-        #expect(used.count == before.count)
+        #expect(used.count >= before.count)
         let next = try machine.engine(term: 2)
         for (number, act) in acts.enumerated() {
             #expect(await next.inquire(act, on: nil).ending == .exited(status: number))
@@ -150,6 +150,19 @@ import Testing
         #expect(await next.run(acts[1], on: nil) { _ in }.ending == .exited(status: 1))
         let lines = try String(contentsOfFile: count, encoding: .utf8).split(separator: "\n")
         #expect(lines.count == acts.count)
+    }
+
+    @Test func `each command of a sequence prepares the next one's receipt`() async throws {
+        let machine = try Machine()
+        let supervisor = LocalSupervisor()
+        let engine = try machine.engine(term: 1, supervisor: supervisor)
+        let acts = (0..<3).map { machine.act(["echo", "\($0)"], as: EffectID("run.step.here.\($0).0")) }
+        for (number, act) in acts.enumerated() {
+            #expect(await engine.run(act, on: nil) { _ in }.standardOutput == "\(number)\n")
+        }
+        #expect(acts.map { machine.receipt("own.0", of: $0).isEmpty } == [true, false, false])
+        supervisor.removeSpares()
+        #expect(!FileManager.default.fileExists(atPath: "\(machine.directory)/effects/.spare"))
     }
 
     @Test func `an engine with an older term starts nothing`() async throws {

@@ -88,20 +88,19 @@ final class ProgressPrinter: RunObserver {
     }
 
     private func print(_ run: RunID, evenIfQuiet: Bool = false, _ lines: (inout Timeline) -> [Timeline.Line]) {
-        let texts = self.state.withLock { state in
+        let texts = self.state.withLock { state -> [String] in
             var timeline = state.timeline ?? Timeline(of: run, width: Terminal.width(of: STDERR_FILENO))
             state.timeline = nil
             timeline.shownOutput = .resumed
             let timelineLines = lines(&timeline)
             state.timeline = timeline
-            return (self.showsExpressions ? timelineLines.flatMap(\.withSource) : timelineLines).map { line in
-                let start = state.startedAt ?? line.at
-                state.startedAt = start
-                return self.coloured(line.text(since: start).printableLines, line.weight)
+            state.startedAt = state.startedAt ?? timelineLines.first?.at
+            guard !self.isQuiet || evenIfQuiet else {
+                return []
             }
-        }
-        guard !self.isQuiet || evenIfQuiet else {
-            return
+            return (self.showsExpressions ? timelineLines.flatMap(\.withSource) : timelineLines).map { line in
+                self.coloured(line.text(since: state.startedAt ?? line.at).printableLines, line.weight)
+            }
         }
         for text in texts {
             Terminal.printMessage(text)

@@ -33,6 +33,10 @@ extension Engine {
 
     /// Returns the doubts that an ended run left, if any.
     package func doubts(leftBy run: RunID) async throws -> LeftInDoubt? {
+        // The run's row spares most runs a replay of their journal.
+        guard try await self.store.findRun(run.text).state != RunState.ended.rawValue else {
+            return nil
+        }
         let machine = try await StoredRun(id: run, store: self.store).machine()
         let doubts = machine.leftInDoubt
         let runbook = machine.binding.plan.runbook

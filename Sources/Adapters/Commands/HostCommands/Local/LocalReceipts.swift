@@ -3,6 +3,7 @@
 
 import CommandReceipts
 import Glibc
+import Synchronization
 
 /// The receipt store on the engine's own machine.
 struct LocalReceiptStore: Hashable, Sendable {
@@ -107,17 +108,16 @@ struct LocalReceipts: Sendable {
         _ onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
     ) async -> (LocalSupervisor.Update, printed: [ReceiptOutput]) {
         let number = self.supervisor.nextNumber()
-        let keep = order.command.outputLimit
+        let shown = Mutex<ShownOutput?>(ShownOutput(receipt: receipt, limit: order.command.outputLimit))
         let longest = order.command.answersWithin + timeLimit.slack
         // Start reading only after the order is sent, because most commands end before there is any output.
         let read = { @Sendable in
-            var shown = ShownOutput(receipt: receipt, limit: keep)
             var attempts = 0
             var hasBegun = false
             let start = ContinuousClock.now
             while (try? await Task.sleep(for: attempts < 20 ? .milliseconds(100) : .milliseconds(500))) != nil {
                 attempts += 1
-                shown.show(onOutput)
+                shown.withLock { $0?.show(onOutput) }
                 hasBegun = hasBegun || receipt.hasBegun
                 let waited = ContinuousClock.now - start
                 if !hasBegun, waited > timeLimit.start {
@@ -130,13 +130,16 @@ struct LocalReceipts: Sendable {
                     self.supervisor.giveUp(number)
                 }
             }
-            return shown
         }
-        var reader: Task<ShownOutput, Never>?
-        let update = await self.supervisor.run(order, number) { reader = Task { await read() } }
+        var reader: Task<Void, Never>?
+        let update = await self.supervisor.run(order, number) {
+            reader = Task { await read() }
+            self.supervisor.replaceSpare(in: self.store)
+        }
         reader?.cancel()
-        var shown = await reader?.value ?? ShownOutput(receipt: receipt, limit: keep)
-        return (update, update == .left ? [] : shown.finish(onOutput))
+        // Without its state, the reader shows nothing more.
+        var rest = shown.withLock { $0.take() }
+        return (update, update == .left ? [] : rest?.finish(onOutput) ?? [])
     }
 }
 

@@ -123,6 +123,13 @@ package final class LocalSupervisor: Sendable {
         self.spares.end()
     }
 
+    /// Replaces a spare receipt while the only command is running, so that the next one finds it ready.
+    func replaceSpare(in store: LocalReceiptStore) {
+        if self.sharedState.waiting.withLock({ $0.count <= 1 }) {
+            self.spares.replaceOne(in: store)
+        }
+    }
+
     /// Replaces the used spare receipts shortly after the last command, because more commands may be about to start.
     func makeSpares() {
         guard self.sharedState.waiting.withLock({ $0.isEmpty }), self.spares.beginRefill() else {

@@ -7,29 +7,31 @@ import Synchronization
 
 /// Directories that are prepared in advance and become receipts by being renamed.
 ///
-/// They are created while no command is waiting, because creating a directory can take longer than the rest of starting
-/// a command. They exist only in a prepared store whose highest term is ours.
+/// They are created while no command is waiting to start, because creating a directory can take longer than the rest of
+/// starting a command. They exist only in a store whose highest term is ours.
 final class SpareReceipts: Sendable {
     private struct State {
         var store: LocalReceiptStore?
         var incarnation: StoreIncarnation?
         var directories: [LocalReceipt] = []
+        /// The number of spares to keep.
+        ///
+        /// If more commands start at once, the rest create their own directories.
+        var limit = 0
         /// The number created so far, which names each one.
         var count = 0
         var isFilling = false
     }
 
-    /// The number of spares.
-    ///
-    /// If more commands start at once, the rest create their own directories.
-    private static let limit = 16
+    /// The number of spares of a daemon, which must answer bursts of alerts.
+    private static let burst = 16
 
     private let state = Mutex(State())
     /// Held while a spare is being created.
     private let making = Mutex<Void>(())
 
     /// Creates the first spares, and removes those of an earlier engine.
-    func prepare(_ store: LocalReceiptStore) {
+    func prepare(_ store: LocalReceiptStore, keeping limit: Int = SpareReceipts.burst) {
         let directory = Self.directory(of: store)
         guard store.isOurs, let incarnation = store.incarnation, Self.make(directory) else {
             return
@@ -41,9 +43,18 @@ final class SpareReceipts: Sendable {
             state.store = store
             state.incarnation = incarnation
             state.directories = []
+            state.limit = limit
             state.isFilling = true
         }
         self.fill()
+    }
+
+    /// Creates a spare for the next command of a sequence.
+    func replaceOne(in store: LocalReceiptStore) {
+        guard self.state.withLock({ $0.store != nil }) else {
+            return self.prepare(store, keeping: 1)
+        }
+        _ = self.making.withLock { _ in self.add() }
     }
 
     /// Returns the cached incarnation while a spare proves that the store is unchanged, or `nil` if it must be read.
@@ -63,7 +74,7 @@ final class SpareReceipts: Sendable {
     /// If so, the caller must call ``fill()``.
     func beginRefill() -> Bool {
         self.state.withLock { state in
-            guard !state.isFilling, state.store != nil, state.directories.count < Self.limit else {
+            guard !state.isFilling, state.store != nil, state.directories.count < state.limit else {
                 return false
             }
             state.isFilling = true
@@ -106,7 +117,7 @@ final class SpareReceipts: Sendable {
 
     private func next() -> LocalReceipt? {
         self.state.withLock { state in
-            guard let store = state.store, state.directories.count < Self.limit else {
+            guard let store = state.store, state.directories.count < state.limit else {
                 return nil
             }
             state.count += 1
