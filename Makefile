@@ -1,4 +1,5 @@
 # make demo            breaks a ZooKeeper ensemble and shows the daemon detecting and fixing it; CASE=data shows a data loss instead
+# make demo SELFHEAL=FILE  uses that binary, such as /usr/bin/selfheal, and builds nothing
 # make demo CASE=cascade   kills two of three brokers; with KAFKA_HOME=DIR they are real, and the demo counts lost records
 # make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
 # make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
@@ -15,7 +16,7 @@
 # make check           runs the linters and the tests except the integration tests; use it before a commit
 # make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics and embedded files
 # make incidents       compares unguarded automation with Selfheal in simulations of public incidents
-# make bench           measures the engine against minimal baselines
+# make bench-jobs      measures whole jobs beside DBOS, Temporal, OpenSSH, pyinfra and Ansible; SELFHEAL=FILE needs no build
 # make bench-watch     measures probing 1,000 to 10,000 nodes against an epoll loop, and the idle daemon with 1,000 nodes
 # make bench-trigger   measures the latency from an alert to its command against a server in C
 # make bench-web       measures the console and the API with 1,000 nodes and 100,000 runs, and a heal beside 200 event streams
@@ -23,14 +24,14 @@
 # make bench-capacity  compares `selfheal capacity` with daemons that monitor 100, 1,000 and 10,000 nodes
 # make bench-scale     measures CPU time and memory with 10,000 nodes, 1,000 watched runbooks and 100,000 stored runs
 # make bench-fleet     measures commands over SSH on 20, 200 and 1,000 hosts against other clients; PEERS=DIR has their programs
-# make bench-prover    measures `selfheal verify` against spin and C, the proofs of the shipped runbooks, and the simulator's speed
+# make bench-prover    measures `selfheal verify` against spin and C, and the proofs of the shipped runbooks
 # make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
 #                      shell, and crashes a simulated engine at every relevant point of 14 runbooks; resumes where it was stopped.
 #                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons.
 #                      SELFHEAL=FILE injects the faults into that binary instead of the debug build
 # make fuzz            fuzzes the JMX decoder, and then the parser, the checker and CEL, with libFuzzer for ten minutes each; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-release test-package image bench bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
+.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-release test-package image bench-jobs bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
 
 export SWIFT ?= swift
 CASE ?= quorum
@@ -39,10 +40,21 @@ COMMA = ,
 PREFIX ?= /usr/local
 RELEASE = .build-release/release/selfheal
 BINARY = $(RELEASE)
-TORTURED = $(or $(SELFHEAL),.build/debug/selfheal)
+DEBUG = .build/debug/selfheal
 
-demo: packages-demo
+# SELFHEAL names a binary to use instead of building one: a path, or a command on the PATH.
+ifneq ($(SELFHEAL),)
+PROGRAM := $(shell file=$$(command -v -- '$(SELFHEAL)') && [ -f "$$file" ] && [ -x "$$file" ] && realpath -- "$$file")
+ifeq ($(PROGRAM),)
+$(error SELFHEAL=$(SELFHEAL) is not an executable file; give the path of a selfheal binary, or leave it out to build one)
+endif
+override export SELFHEAL := $(PROGRAM)
+endif
+
+demo: $(if $(PROGRAM),packages-lab,packages-demo)
+ifeq ($(PROGRAM),)
 	QUICK=1 scripts/build --product selfheal
+endif
 ifeq ($(CASE),failover)
 	scripts/packages failover
 	scripts/failover-lab demo
@@ -50,7 +62,7 @@ else ifeq ($(CASE),ha)
 	scripts/packages ha
 	scripts/ha-lab story demo
 else
-	.build/debug/selfheal lab demo --story $(CASE) $(if $(filter cascade,$(CASE)),$(if $(KAFKA_HOME),--kafka '$(KAFKA_HOME)'))
+	'$(or $(PROGRAM),$(DEBUG))' lab demo --story $(CASE) $(if $(filter cascade,$(CASE)),$(if $(KAFKA_HOME),--kafka '$(KAFKA_HOME)'))
 endif
 
 test-failover: $(if $(KAFKA_HOME),packages-mirrormaker,packages-test)
@@ -79,7 +91,9 @@ test: packages-test
 # CASES selects among the cases and FAULTS among the game day's faults. Either one alone skips the other part.
 GAME_MODES = $(filter kraft zookeeper,$(or $(subst $(COMMA), ,$(MODES)),kraft zookeeper))
 test-kafka: packages-kafka
+ifeq ($(PROGRAM),)
 	scripts/build --product selfheal
+endif
 ifneq ($(or $(CASES),$(if $(FAULTS),,all)),)
 	KAFKA_HOME='$(KAFKA_HOME)' MODES='$(MODES)' CASES='$(CASES)' scripts/test-kafka
 endif
@@ -87,7 +101,7 @@ ifneq ($(and $(GAME_MODES),$(or $(FAULTS),$(if $(CASES),,all))),)
 	KAFKA_HOME='$(KAFKA_HOME)' MODES='$(GAME_MODES)' SEED='$(SEED)' JOBS='$(JOBS)' scripts/game-day $(FAULTS)
 endif
 
-check: packages-build
+check: packages-check
 	scripts/check
 	scripts/test
 
@@ -119,8 +133,11 @@ test-package: packages-test-package package
 image: packages-image package
 	scripts/build-image dist
 
-bench: packages-build
-	scripts/bench
+bench-jobs: packages-bench-jobs $(if $(PROGRAM),,release)
+ifeq ($(PROGRAM),)
+	$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product EngineBenchmark
+endif
+	scripts/bench-jobs '$(or $(PROGRAM),$(RELEASE))'
 
 bench-watch: packages-build
 	scripts/bench-watch
@@ -128,9 +145,8 @@ bench-watch: packages-build
 bench-trigger: packages-build
 	scripts/bench-trigger
 
-bench-web: packages-test
-	$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product selfheal
-	scripts/bench-web .build-release/release/selfheal
+bench-web: packages-test $(if $(PROGRAM),,release)
+	scripts/bench-web '$(or $(PROGRAM),$(RELEASE))'
 
 bench-ha: packages-test release
 	SELFHEAL=$(RELEASE) scripts/ha-lab bench-takeover
@@ -149,7 +165,7 @@ bench-fleet: packages-test
 	scripts/bench-fleet $(if $(PEERS),--peers $(PEERS))
 
 bench-prover: packages-test
-	for product in CheckerBenchmark RehearsalBenchmark selfheal; do \
+	for product in CheckerBenchmark selfheal; do \
 		$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product $$product || exit; \
 	done
 	scripts/bench-prover
@@ -167,7 +183,7 @@ torture: packages-test
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CronCalendarTests\.'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^SchemaTests\.MutationTests'
 	SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 $(SWIFT) test --skip-build --disable-xctest --filter '^EngineSimulationTests\.'
-	scripts/torture 200 --hosts 20 --records both --folder .build/torture --binary '$(abspath $(TORTURED))'
+	scripts/torture 200 --hosts 20 --records both --folder .build/torture --binary '$(or $(PROGRAM),$(abspath $(DEBUG)))'
 	scripts/ha-lab story all
 	scripts/ha-lab histories 300 --jobs 3 --folder .build/torture-ha
 
@@ -189,6 +205,7 @@ clean:
 	rm -rf .build .build-release .build-fuzz .build-package .build-image dist
 
 # The targets are listed explicitly because make does not apply pattern rules to phony targets.
-.PHONY: packages-build packages-demo packages-kafka packages-test packages-install packages-package packages-test-package packages-image
-packages-build packages-demo packages-kafka packages-mirrormaker packages-test packages-install packages-package packages-test-package packages-image: packages-%:
+PACKAGE_LISTS = $(addprefix packages-,build check lab demo kafka mirrormaker test bench-jobs install package test-package image)
+.PHONY: $(PACKAGE_LISTS)
+$(PACKAGE_LISTS): packages-%:
 	scripts/packages $*

@@ -414,19 +414,7 @@ let package = Package(
                 "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
-        executable(
-            "Benchmarks/AuthoringBenchmark",
-            [
-                "KeyTables", "LanguageServer", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
-                "RunbookLanguage", "RunbookSource", "RunbookYAML",
-            ]
-        ),
         executable("Benchmarks/CheckerBenchmark", ["RunPlan", "RunVerifier", "RunVocabulary", "RunbookCompiler"]),
-        executable(
-            "Benchmarks/RehearsalBenchmark",
-            ["RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookYAML"]
-        ),
-        executable("Benchmarks/ExpressionBenchmark", ["CELExpressions"]),
         executable(
             "Benchmarks/WatchBenchmark",
             [
@@ -438,7 +426,6 @@ let package = Package(
         executable("Benchmarks/DaemonCampaign", ["DaemonSimulation"]),
         cExecutable("Benchmarks/ProbeFloor"),
         cExecutable("Benchmarks/FleetFloor", libraries: ["ssh"]),
-        cExecutable("Benchmarks/JournalFloor", libraries: ["sqlite3"]),
 
         // Fuzzing.
         module(

@@ -5,7 +5,7 @@ import Glibc
 
 /// Measures the engine alone: the real driver, core and journal, with dependencies that respond immediately.
 ///
-/// Each command prints one line of JSON. `scripts/bench` compares it with a baseline measured in the same minute.
+/// Each command prints one line of JSON. `scripts/bench-jobs` and `scripts/bench-fleet` compare it with other programs.
 @main
 enum EngineBenchmark {
     private static let usage = """
@@ -13,11 +13,9 @@ enum EngineBenchmark {
                EngineBenchmark steps conc RUNS STEPS [FOLDER]  RUNS runs at once, of STEPS steps each
                EngineBenchmark steps wide TARGETS STEPS [FOLDER]
                                                                one run of STEPS steps, on TARGETS nodes each
-               EngineBenchmark check STEPS                     parse, check and compile a runbook of STEPS steps
-               EngineBenchmark runbook STEPS                   print that runbook
                EngineBenchmark fleet LAYER cold|warm TIMES KNOWN_HOSTS KEY USER PORT ADDRESS…
                                                                `true` over SSH; LAYER: exchange, receipt or run
-               EngineBenchmark ledger STEPS MS                 print one whose steps write to the file $LEDGER
+               EngineBenchmark ledger STEPS MS                 print a runbook whose steps write to the file $LEDGER
 
         The journal is made in FOLDER (default: a folder of its own in the temporary folder) and removed afterwards.
         FOLDER can also be the postgres:// URL of a scratch database, which keeps the runs.
@@ -45,10 +43,6 @@ enum EngineBenchmark {
             let (steps, last) = self.count(in: rest)
             let benchmark = try StepsBenchmark(runs: 1, steps: steps, targets: targets)
             print(try await benchmark.measure(in: last.first).line)
-        case ("check", _):
-            print(try CheckBenchmark(steps: self.count(in: words.dropFirst()).0).measure().line)
-        case ("runbook", _):
-            print(GeneratedRunbook.trivial(steps: self.count(in: words.dropFirst()).0), terminator: "")
         case ("fleet", _):
             print(try await FleetBenchmark(Array(words.dropFirst())).measure())
         case ("ledger", _):
