@@ -664,6 +664,33 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
+/// The packages that only other packages need. They are pinned too, so that every clone builds the same code.
+let indirectPackages: [(repository: String, version: Version, product: String)] = [
+    ("swift-server/async-http-client", "1.37.0", "AsyncHTTPClient"),
+    ("apple/swift-algorithms", "1.2.1", "Algorithms"),
+    ("apple/swift-asn1", "1.7.4", "SwiftASN1"),
+    ("apple/swift-async-algorithms", "1.1.4", "AsyncAlgorithms"),
+    ("apple/swift-atomics", "1.3.0", "Atomics"),
+    ("apple/swift-certificates", "1.21.1", "X509"),
+    ("apple/swift-collections", "1.6.0", "DequeModule"),
+    ("apple/swift-configuration", "1.4.0", "Configuration"),
+    ("apple/swift-distributed-tracing", "1.7.3", "Tracing"),
+    ("apple/swift-http-structured-headers", "1.7.0", "RawStructuredFieldValues"),
+    ("apple/swift-metrics", "2.13.0", "Metrics"),
+    ("apple/swift-nio-http2", "1.46.0", "NIOHTTP2"),
+    ("apple/swift-nio-transport-services", "1.28.0", "NIOTransportServices"),
+    ("apple/swift-numerics", "1.1.1", "RealModule"),
+    ("apple/swift-service-context", "1.5.1", "ServiceContextModule"),
+    ("swift-server/swift-service-lifecycle", "2.13.0", "ServiceLifecycle"),
+]
+
+for (repository, version, product) in indirectPackages {
+    package.dependencies.append(.package(url: "https://github.com/\(repository)", exact: version))
+    // SwiftPM warns about a package that no target names. This condition never holds, so nothing more is built.
+    package.targets.first { $0.name == "selfheal" }?.dependencies
+        .append(.product(name: product, package: name(of: repository), condition: .when(platforms: [.wasi])))
+}
+
 // `scripts/test NAME …` compiles only the named test targets, because compiling all of them takes minutes.
 if let names = Context.environment["SELFHEAL_TESTS"] {
     package.targets.removeAll { $0.type == .test && !names.split(separator: " ").contains(Substring($0.name)) }
