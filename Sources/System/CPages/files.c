@@ -23,9 +23,6 @@ static const cpages_file files[] = {
 {"console/failure.mustache", (const unsigned char[]){
 #embed "../../../console/failure.mustache" suffix(,)
 0}},
-{"console/graph.mustache", (const unsigned char[]){
-#embed "../../../console/graph.mustache" suffix(,)
-0}},
 {"console/icon.svg", (const unsigned char[]){
 #embed "../../../console/icon.svg" suffix(,)
 0}},
@@ -41,11 +38,26 @@ static const cpages_file files[] = {
 {"console/login.mustache", (const unsigned char[]){
 #embed "../../../console/login.mustache" suffix(,)
 0}},
+{"console/node.mustache", (const unsigned char[]){
+#embed "../../../console/node.mustache" suffix(,)
+0}},
+{"console/overview-map.mustache", (const unsigned char[]){
+#embed "../../../console/overview-map.mustache" suffix(,)
+0}},
+{"console/overview-problem.mustache", (const unsigned char[]){
+#embed "../../../console/overview-problem.mustache" suffix(,)
+0}},
+{"console/overview-runs.mustache", (const unsigned char[]){
+#embed "../../../console/overview-runs.mustache" suffix(,)
+0}},
 {"console/overview.mustache", (const unsigned char[]){
 #embed "../../../console/overview.mustache" suffix(,)
 0}},
 {"console/pieces.mustache", (const unsigned char[]){
 #embed "../../../console/pieces.mustache" suffix(,)
+0}},
+{"console/plan.mustache", (const unsigned char[]){
+#embed "../../../console/plan.mustache" suffix(,)
 0}},
 {"console/plot-frame.mustache", (const unsigned char[]){
 #embed "../../../console/plot-frame.mustache" suffix(,)
@@ -59,14 +71,38 @@ static const cpages_file files[] = {
 {"console/question.mustache", (const unsigned char[]){
 #embed "../../../console/question.mustache" suffix(,)
 0}},
+{"console/report-text.mustache", (const unsigned char[]){
+#embed "../../../console/report-text.mustache" suffix(,)
+0}},
+{"console/report.mustache", (const unsigned char[]){
+#embed "../../../console/report.mustache" suffix(,)
+0}},
 {"console/retry.mustache", (const unsigned char[]){
 #embed "../../../console/retry.mustache" suffix(,)
+0}},
+{"console/run-axis.mustache", (const unsigned char[]){
+#embed "../../../console/run-axis.mustache" suffix(,)
+0}},
+{"console/run-failure.mustache", (const unsigned char[]){
+#embed "../../../console/run-failure.mustache" suffix(,)
+0}},
+{"console/run-loop.mustache", (const unsigned char[]){
+#embed "../../../console/run-loop.mustache" suffix(,)
+0}},
+{"console/run-node.mustache", (const unsigned char[]){
+#embed "../../../console/run-node.mustache" suffix(,)
 0}},
 {"console/run-table.mustache", (const unsigned char[]){
 #embed "../../../console/run-table.mustache" suffix(,)
 0}},
 {"console/run.mustache", (const unsigned char[]){
 #embed "../../../console/run.mustache" suffix(,)
+0}},
+{"console/runbook-item.mustache", (const unsigned char[]){
+#embed "../../../console/runbook-item.mustache" suffix(,)
+0}},
+{"console/runbook-row.mustache", (const unsigned char[]){
+#embed "../../../console/runbook-row.mustache" suffix(,)
 0}},
 {"console/runbook.mustache", (const unsigned char[]){
 #embed "../../../console/runbook.mustache" suffix(,)
@@ -83,14 +119,8 @@ static const cpages_file files[] = {
 {"console/step.mustache", (const unsigned char[]){
 #embed "../../../console/step.mustache" suffix(,)
 0}},
-{"console/style/approval.css", (const unsigned char[]){
-#embed "../../../console/style/approval.css" suffix(,)
-0}},
-{"console/style/base.css", (const unsigned char[]){
-#embed "../../../console/style/base.css" suffix(,)
-0}},
-{"console/style/history.css", (const unsigned char[]){
-#embed "../../../console/style/history.css" suffix(,)
+{"console/style", (const unsigned char[]){
+#embed "../../../console/style" suffix(,)
 0}},
 {"console/time.mustache", (const unsigned char[]){
 #embed "../../../console/time.mustache" suffix(,)
