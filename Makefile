@@ -3,7 +3,7 @@
 # make demo CASE=cascade   kills two of three brokers; with KAFKA_HOME=DIR they are real, and the demo counts lost records
 # make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
 # make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
-# make test-failover   runs every fault story of the failover with etcd and with Consul (docs/kafka/failover.md)
+# make test-failover   runs every fault story of the failover with etcd and with Consul (docs/tested.md)
 # make test-failover KAFKA_HOME=DIR   fails over and back with real MirrorMaker and clients; select with CASES= (docs/tested.md)
 # make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/tested.md)
 # make test            runs every test, including those with real servers
