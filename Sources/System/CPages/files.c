@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// Generated from console, docs/language, examples/incidents, runbooks by 'make generate'. Do not edit.
+// Generated from console, console/style, docs/language, examples/incidents, runbooks by 'make generate'. Do not edit.
 
 #include "CPages.h"
 
@@ -119,14 +119,32 @@ static const cpages_file files[] = {
 {"console/step.mustache", (const unsigned char[]){
 #embed "../../../console/step.mustache" suffix(,)
 0}},
-{"console/style", (const unsigned char[]){
-#embed "../../../console/style" suffix(,)
-0}},
 {"console/time.mustache", (const unsigned char[]){
 #embed "../../../console/time.mustache" suffix(,)
 0}},
 {"console/token.mustache", (const unsigned char[]){
 #embed "../../../console/token.mustache" suffix(,)
+0}},
+{"console/style/approval.css", (const unsigned char[]){
+#embed "../../../console/style/approval.css" suffix(,)
+0}},
+{"console/style/base.css", (const unsigned char[]){
+#embed "../../../console/style/base.css" suffix(,)
+0}},
+{"console/style/history.css", (const unsigned char[]){
+#embed "../../../console/style/history.css" suffix(,)
+0}},
+{"console/style/node.css", (const unsigned char[]){
+#embed "../../../console/style/node.css" suffix(,)
+0}},
+{"console/style/overview.css", (const unsigned char[]){
+#embed "../../../console/style/overview.css" suffix(,)
+0}},
+{"console/style/run.css", (const unsigned char[]){
+#embed "../../../console/style/run.css" suffix(,)
+0}},
+{"console/style/runbook.css", (const unsigned char[]){
+#embed "../../../console/style/runbook.css" suffix(,)
 0}},
 {"docs/language/README.md", (const unsigned char[]){
 #embed "../../../docs/language/README.md" suffix(,)
