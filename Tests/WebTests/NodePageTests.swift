@@ -27,7 +27,7 @@ import Testing
                 - { name: db1, host: 127.0.0.1, roles: [db] }
             http: { listen: "127.0.0.1:\(site.port)" }
             monitoring: { interval: 1s, down_after: 1, up_after: 1 }
-            watch: { runbooks: [mend.yaml], manual: [greet.yaml] }
+            watch: { runbooks: [mend.yaml], manual: [greet.yaml], ask: { from: [role:sre] } }
             \(Site.people)
             security: { rbac: { permissions: { sre: ["*:*"], viewer: ["read:greet"] } } }
 

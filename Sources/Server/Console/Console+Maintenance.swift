@@ -8,8 +8,12 @@ import RunVocabulary
 /// Starts and ends maintenance from the overview or a node's page.
 extension Console {
     static func fields(of hold: HoldEntry) -> Fields {
-        [
-            "text": hold.text.printable, "nodes": hold.nodes.joined(separator: " "), "runbook": hold.runbook,
+        // The end has its own element, so that it is shown in local time.
+        let end = hold.until.map { " until \(CivilDateTime(unixMilliseconds: $0).rfc3339.prefix(19))Z" }
+        let text = end.map { hold.text.replacing($0, with: "", maxReplacements: 1) } ?? hold.text
+        return [
+            "text": text.printable, "until": hold.until.map { Fields.time($0) },
+            "nodes": hold.nodes.joined(separator: " "), "runbook": hold.runbook,
             "cluster": hold.cluster, "run": hold.run, "since": Fields.time(hold.since), "isEndable": hold.isEndable,
             "tone": hold.state == "lapsed" ? "bad" : "held",
         ]

@@ -12,7 +12,7 @@ extension Console {
     private static let listLimit = 100
     private static let recentLimit = 8
     /// The number of problems that are shown without a click.
-    private static let unfoldedLimit = 6
+    private static let unfoldedLimit = 4
     private static let searchLimit = 200
     /// The states of the runs that wait for an operator.
     static let urgentStates = [

@@ -84,10 +84,16 @@ extension Fields {
         }
         let totals = strip.totals(of: node.health)
         let parts = ["down", "unknown", "up"].compactMap { health in
-            totals.observed[health].map { "\(health) \(Milliseconds($0).rounded)" }
+            totals.observed[health].map { "\(health) \(self.coarse($0))" }
         }
-        let gap = totals.unobserved < self.negligibleGap ? [] : ["no data \(Milliseconds(totals.unobserved).rounded)"]
+        let gap = totals.unobserved < self.negligibleGap ? [] : ["no data \(self.coarse(totals.unobserved))"]
         return ["title": title, "bars": bars, "ticks": ticks, "totals": (parts + gap).joined(separator: " · ")]
+    }
+
+    /// Formats a length in at most two units.
+    private static func coarse(_ length: Int64) -> String {
+        let unit = length >= 24 * self.hourLength ? self.hourLength : length >= self.hourLength ? 60_000 : 1
+        return Milliseconds((length + unit / 2) / unit * unit).rounded
     }
 
     private static func text(of hold: HoldSpan) -> String {

@@ -26,14 +26,16 @@ extension Fields {
             let causes = entry.causes.map { cause -> Fields in
                 ["words": cause.words.printable, "expression": cause.expression?.printableLines]
             }
+            // The reason for a start describes the past, and that of a quiet trigger needs no attention.
+            let isFolded = ["quiet", "running", "started"].contains(state.name)
             return [
                 "id": "\(entry.cluster ?? "")/\(entry.runbook)".percentEncoded, "title": entry.title.printable,
                 "address": "runbooks/\(entry.runbook.percentEncoded)"
                     + (entry.cluster.map { "?cluster=\($0.percentEncoded)" } ?? ""),
                 "cluster": entry.cluster, "response": self.responses[entry.autonomy], "state": badge,
                 "causes": causes, "reason": entry.reason?.printable, "outlook": entry.outlook?.printable,
-                "run": entry.runs.last, "isQuiet": state.name == "quiet",
-                "hasDetails": state.name == "quiet" || entry.causes.contains { $0.expression != nil },
+                "run": entry.runs.last, "isFolded": isFolded,
+                "hasDetails": isFolded || entry.causes.contains { $0.expression != nil },
             ]
         }
     }
