@@ -23,9 +23,9 @@ import Testing
                   from: [role:sre]
                   timeout: 30m
                   on_timeout: refused
+              - { id: wipe, run: { local: true, command: ["true"], effect: wipes } }
               - if: parameters.note == ''
                 then: [{ id: halt, run: { local: true, command: ["true"], effect: stops } }]
-              - { id: wipe, run: { local: true, command: ["true"], effect: wipes } }
             """
         let site = try Site(files: ["clean.yaml": runbook])
         let daemon = try await site.serve()
@@ -50,6 +50,10 @@ import Testing
               - id: start
                 run: { targets: "web.filter(n, n.health == 'down')", command: ["true"], effect: starts }
               - { id: spare, run: { targets: "web.filter(n, n.health == 'up' && n.name == 'web2')", command: ["true"], effect: restarts } }
+              - { id: look, probe: { targets: web, tcp: { port: main } } }
+              - id: each
+                for_each: { as: node, in: "steps.look.results.filter(r, r.open).map(r, r.target)" }
+                steps: [{ id: tune, run: { targets: node, command: ["true"], effect: changes } }]
             """
         let (web1, web2, ssh) = (try ClosedPort(), try ClosedPort(), try ClosedPort())
         web1.listenWithoutAnswering()
@@ -75,7 +79,10 @@ import Testing
         let list = try await site.page("/runs?outcome=waiting_for_approval", as: lin) { $0.contains("rows runs") }.html
         let path = "/\(try #require(list.firstMatch(of: /runs\/\d[\w-]+/)).0)/approval"
         let html = try await site.page(path, as: lin).html
-        for text in ["web2 is down", "Will start <b>web2</b>", "Not listed: 1 step without a node"] {
+        for text in [
+            "web2 is down", "Will start <b>web2</b>", "Not listed: 1 step without a node",
+            "May change <b>any of web1, web2</b>",
+        ] {
             #expect(html.contains(text), "\(text) in \(html)")
         }
         web2.listenWithoutAnswering()

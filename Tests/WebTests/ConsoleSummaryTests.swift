@@ -10,7 +10,7 @@ import Testing
 @Suite struct ConsoleSummaryTests {
     private static let day = ProblemPlot.day
 
-    @Test func `many changes on many hosts take four lines, the most harmful first, and say what is cut`() {
+    @Test func `many changes on many hosts take four lines, keep the most harmful, and say what is cut`() {
         let hosts = (1...40).map { "k\($0)" }
         var changes = ["changes", "starts", "restarts", "stops", "wipes", "stops"].map {
             PlannedChange(title: $0, effect: $0, nodes: hosts)
@@ -20,8 +20,8 @@ import Testing
         let summary = ChangeSummary(changes)
         #expect(
             summary.lines.map { "\($0.action) \($0.place)" } == [
-                "May wipe data on up to 1 of k1, k2, k3", "May stop k1, k2, k3 and 37 more",
-                "Will restart k1, k2, k3 and 37 more", "May start k1, k2, k3 and 37 more",
+                "May start k1, k2, k3 and 37 more", "Will restart k1, k2, k3 and 37 more",
+                "May stop k1, k2, k3 and 37 more", "May wipe data on up to 1 of k1, k2, k3",
             ]
         )
         #expect(summary.omitted == 1)

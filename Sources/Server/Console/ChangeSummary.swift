@@ -20,26 +20,29 @@ struct ChangeSummary: Equatable {
         ("stops", "stop"), ("restarts", "restart"), ("starts", "start"), ("changes", "change"),
     ]
 
-    private(set) var lines: [Line] = []
+    /// In the order of the runbook.
+    let lines: [Line]
     /// The number of steps that the lines leave out, which are the least harmful.
-    private(set) var omitted = 0
+    let omitted: Int
 
     init(_ changes: [PlannedChange]) {
+        var found: [(position: Int, line: Line)] = []
         for (effect, verb) in Self.verbs {
             for isCertain in [true, false] {
                 let group = changes.filter { $0.effect == effect && $0.isCertain == isCertain }
-                if self.lines.count == Self.lineLimit {
-                    self.omitted += group.count
-                } else if !group.isEmpty {
-                    let action = "\(isCertain ? "Will" : "May") \(verb)"
-                    self.lines.append(Line(action: action, place: Self.place(of: group), steps: group.map(\.title)))
+                guard let position = group.first.flatMap({ changes.firstIndex(of: $0) }) else {
+                    continue
                 }
+                let action = "\(isCertain ? "Will" : "May") \(verb)"
+                found.append((position, Line(action: action, place: Self.place(of: group), steps: group.map(\.title))))
             }
         }
+        self.lines = found.prefix(Self.lineLimit).sorted { $0.position < $1.position }.map { $0.line }
+        self.omitted = found.dropFirst(Self.lineLimit).reduce(0) { $0 + $1.line.steps.count }
     }
 
     /// Names what the steps act on.
-    static func place(of changes: [PlannedChange]) -> String {
+    private static func place(of changes: [PlannedChange]) -> String {
         var seen: Set<String> = []
         let known = changes.filter { $0.atMost == nil }.flatMap { $0.nodes ?? [] }.filter { seen.insert($0).inserted }
         let open = changes.filter { $0.atMost != nil }

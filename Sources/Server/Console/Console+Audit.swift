@@ -25,10 +25,13 @@ extension Console {
             separator: "&"
         )
         let records = page.records.map { record -> Fields in
-            [
+            let details = record.details.filter { !$0.value.isEmpty }.sorted { $0.key < $1.key }.map { pair -> Fields in
+                ["name": pair.key, "value": pair.value.printableLines]
+            }
+            return [
                 "number": record.number, "at": Fields.time(record.at), "what": record.kind,
                 "who": record.actor.printable, "address": record.run.map { "runs/\($0.percentEncoded)" },
-                "id": record.run?.printable, "details": Fields.pairs(record.details),
+                "id": record.run?.printable, "details": details,
             ]
         }
         let fields: Fields = [

@@ -22,8 +22,10 @@ extension PlannedChange {
             effect: effect.rawValue,
             nodes: (bound ?? step.targets?.candidates)?.map(\.text)
         )
-        if bound == nil, case .computed(_, let most, _)? = step.targets {
-            self.atMost = most
+        if bound == nil, case .computed(_, let most, let candidates)? = step.targets {
+            // The preview's bound is for one visit, and a loop or a jump can choose other nodes each time.
+            let mayRepeat = step.region != Plan.main || step.state.maxVisits > 1
+            self.atMost = mayRepeat && most > 0 ? max(most, candidates.count) : most
         }
         guard (self.atMost ?? self.nodes?.count) != 0 else {
             return nil
