@@ -8,10 +8,10 @@ import Testing
 /// Tests the geometry of a run's page, and the reader of its report.
 @Suite struct RunLayoutTests {
     @Test func `ticks are round times, and few at any length`() {
-        #expect(StepAxis(start: 7, end: 200_007).ticks.map { $0.label } == ["0", "1m", "2m"])
-        #expect(StepAxis(start: 7, end: 200_007).ticks.map { $0.x } == [0, 3_000, 6_000])
+        #expect(StepAxis(start: 7, end: 300_007).ticks.map { $0.label } == ["0", "1m", "2m", "3m", "4m"])
+        #expect(StepAxis(start: 7, end: 300_007).ticks.map { $0.x } == [0, 2_000, 4_000, 6_000, 8_000])
         for length: Int64 in [0, 1, 9, 999, 61_000, 86_400_000, 400 * 86_400_000] {
-            #expect((1...5).contains(StepAxis(start: 0, end: length).ticks.count), "\(length)")
+            #expect((1...7).contains(StepAxis(start: 0, end: length).ticks.count), "\(length)")
         }
     }
 

@@ -47,6 +47,7 @@ import Testing
         #expect(failure.hasPrefix("restart · web2 (2 of 3): failed Retry"), "\(failure)")
         #expect(failure.contains("&#10;&#60;b&#62;web2") && !html.contains("<b>web2\n"), "\(failure)")
         #expect(failure.contains("Left half done web2 drain succeeded restart failed undrain not run"), "\(failure)")
+        #expect(failure.hasSuffix("drain (2 of 3 done); restart (1 of 3 done); undrain (1 of 3 done)"), "\(failure)")
         let steps = Self.text(of: html, from: "id=\"steps\">")
         #expect(steps.contains("Roll") && steps.contains("· undrain 1 of 3") && !steps.contains("each["), "\(steps)")
         let grid = Self.text(of: html, from: "run-loop\">")
@@ -68,9 +69,9 @@ import Testing
             runbook: greet
             steps:
               - id: each
-                for_each: { as: n, in: "\(Array(1...100))", keep_going: true }
+                for_each: { as: n, in: "\(Array(1...40))", keep_going: true }
                 if_failed: gate
-                steps: [{ title: It is not seven, ensure: n != 7 }]
+                steps: [{ id: rest, require: n != 7, run: { local: true, command: ["true"], effect: reads } }]
               - { id: gate, approve: { message: Go?, from: [role:sre], timeout: 30m, on_timeout: refused } }
             """
         let site = try Site(Self.everything, files: ["greet.yaml": runbook])
@@ -80,8 +81,8 @@ import Testing
         let path = try await Self.start(on: site, as: lin)
         let html = try await site.page(path, as: lin) { $0.contains("Waiting for people <b>") }.html
         let grid = Self.text(of: html, from: "run-loop\">")
-        #expect(grid.contains("99 of 100 done · 1 failed") && grid.contains("7 7 of 100 ✗ failed 72 72 of"), "\(grid)")
-        #expect(grid.contains("70 more are not listed"), "\(grid)")
+        #expect(grid.contains("39 of 40 done · 1 failed") && grid.contains("7 7 of 40 ✗ refused 12 12 of"), "\(grid)")
+        #expect(grid.contains("10 more are not listed"), "\(grid)")
         #expect(html.contains("<rect class=\"people\" x=") && !html.contains("id=\"failure\""))
     }
 

@@ -8,7 +8,7 @@ import WebAPI
 
 /// The list of runbooks, a runbook's page, starting and simulating.
 extension Console {
-    private static let historyLimit = 3
+    private static let historyLimit = 10
     /// The start of the name of a query item that fills in a parameter.
     private static let prefillPrefix = "with."
 
@@ -49,7 +49,7 @@ extension Console {
             "inputs": inputs, "paragraphs": Fields.prose(runbook.description),
             "hasClusters": clusters.count > 1, "clusterChoices": clusters, "refusal": refusal?.detail,
             "items": Fields.outline(try await self.control.outline(of: name, as: principal)),
-            "runs": runs.map { Fields($0) }, "hasRuns": !runs.isEmpty,
+            "runs": runs.map { Fields($0) }, "lastRun": runs.first.map { Fields($0) },
             "scenario": simulation?.scenario ?? form["scenario"],
             "simulation": simulation.map(Self.fields(ofSimulation:)),
         ]
@@ -90,7 +90,12 @@ extension Console {
             return try await self.runbookPage(visit, refusal: refusal ?? error)
         }
         let defaults = runbook.parameters.compactMap { field in field.defaultText.map { (field.name, $0) } }
-        let changes = plan.steps.filter { $0.effect != nil && $0.effect != "reads" }.map { step -> Fields in
+        // A loop or a call is listed with the changes inside it.
+        let changing = plan.steps.indices.filter { index in
+            let inside = plan.steps[(index + 1)...].prefix { $0.depth > plan.steps[index].depth }
+            return ([plan.steps[index]] + inside).contains { $0.effect != nil && $0.effect != "reads" }
+        }
+        let changes = changing.map { plan.steps[$0] }.map { step -> Fields in
             var fields = Fields(step)
             fields["expressions"] = nil
             fields["phase"] = nil

@@ -35,7 +35,9 @@ extension Fields {
             fields["stderr"] = Self.lastLines(of: command.stderr)
             return fields
         }
-        let changes = (chart?.rows ?? []).filter { $0.isMutating && !$0.isInLoop && $0.state == "succeeded" }
+        let changes = (chart?.rows ?? []).filter { $0.isMutating && $0.hasSucceededOnce }.map { row -> String in
+            row.title.printable + (row.note.map { " (\($0))" } ?? "")
+        }
         let halfDone = (chart?.loops ?? []).flatMap { Self.halfDone(in: $0, of: chart) }
         let leftBehind = (run.leftBehind ?? []).map(\.printableLines)
         self = [
@@ -44,7 +46,7 @@ extension Fields {
             "leftBehind": leftBehind, "halfDone": Array(halfDone.prefix(Self.halfDoneLimit)),
             "hasMoreHalfDone": halfDone.count > Self.halfDoneLimit,
             "hasLeftovers": !leftBehind.isEmpty || !halfDone.isEmpty,
-            "changes": changes.map(\.title.printable).joined(separator: "; "),
+            "changes": changes.joined(separator: "; "),
         ]
     }
 

@@ -37,15 +37,13 @@ extension Fields {
 
     private static func fields(of row: RunChart.Row, on axis: StepAxis, since origin: Int64) -> Fields {
         let status = row.state.map { Fields.stepState($0) }
-        let hasFailed = row.state.flatMap { Self.stepSymbols[$0] } == "✗" && !row.isInLoop
-        let bars = row.spans.map { span -> Fields in
-            let bar = axis.bar(from: span.start, to: span.end)
-            return [
-                "x": StepAxis.percent(bar.x), "width": StepAxis.percent(bar.width),
-                "activity": row.isGroup
-                    ? "group" : hasFailed && span.activity == .work ? "fault" : span.activity.rawValue,
-            ]
+        func bar(_ span: RunChart.Span, as style: String) -> Fields {
+            let place = axis.bar(from: span.start, to: span.end)
+            return ["x": StepAxis.percent(place.x), "width": StepAxis.percent(place.width), "activity": style]
         }
+        let bars =
+            row.spans.map { bar($0, as: row.isGroup ? "group" : $0.activity.rawValue) }
+            + row.faults.map { bar($0, as: "fault") }
         let uses = RunChart.Activity.allCases.filter { use in !row.isGroup && row.spans.contains { $0.activity == use }
         }
         let begin = Milliseconds((row.spans.map(\.start).min() ?? origin) - origin).rounded

@@ -8,7 +8,7 @@ struct StepAxis {
     static let width = 10_000
     /// The width of the shortest bar, which keeps it visible on a phone.
     private static let minWidth = 60
-    private static let maxTicks: Int64 = 5
+    private static let maxTicks: Int64 = 7
     private static let intervals: [Int64] = [
         1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 15_000, 30_000, 60_000, 120_000, 300_000,
         600_000, 900_000, 1_800_000, 3_600_000, 7_200_000, 21_600_000, 43_200_000,

@@ -32,14 +32,16 @@ package struct RunChart: Hashable, Sendable {
         package var depth: Int
         /// An outcome, `running` or a reason for waiting; `nil` for a phase, and for a step that only some iterations completed.
         package var state: String?
-        /// The answer of a condition, or a count such as `2 of 3`.
+        /// The answer of a condition, or a count such as `2 of 3 done`.
         package var note: String?
         package var isPhase = false
         /// Whether the following rows are its parts.
         package var isGroup = false
         package var isMutating = false
-        package var isInLoop = false
+        package var hasSucceededOnce = false
         package var spans: [Span] = []
+        /// The work of the visits that failed, which is also among the spans.
+        package var faults: [Span] = []
         /// The time during which at least one visit was in progress.
         package var milliseconds: Int64 = 0
 

@@ -82,6 +82,10 @@ extension StepLog {
                 let whole = visits.map { RunChart.Span(.work, start: $0.start, end: $0.end ?? end) }
                 row.milliseconds = Self.merged(whole, gap: 0).reduce(0) { $0 + $1.end - $1.start }
                 row.spans = Self.merged(row.isGroup ? whole : visits.flatMap { $0.spans(until: end) }, gap: gap)
+                if !row.isGroup {
+                    let failed = visits.filter(\.hasFailed).flatMap { $0.spans(until: end) }
+                    row.faults = Self.merged(failed.filter { $0.activity == .work }, gap: gap)
+                }
                 if !branch.isPhase {
                     self.describe(visits, in: &row)
                 }
@@ -97,7 +101,7 @@ extension StepLog {
             return
         }
         row.isMutating = last.label.state.action.acting?.effect.isMutating ?? false
-        row.isInLoop = last.isInLoop
+        row.hasSucceededOnce = visits.contains { $0.outcome == .succeeded }
         guard last.isInLoop else {
             row.state = last.state
             row.note = visits.count > 1 ? "\(visits.count) times" : last.outcome == .succeeded ? last.answer : nil
@@ -115,7 +119,7 @@ extension StepLog {
         let notable = results.last { $0.end == nil } ?? results.last { $0.hasFailed }
         let reused = last.owner.map { self.visits[$0].reused } ?? 0
         row.state = notable?.state ?? (succeeded + reused == total ? "succeeded" : nil)
-        row.note = total.map { "\(succeeded) of \($0)" } ?? (succeeded > 0 ? succeeded.counted("time") : nil)
+        row.note = total.map { "\(succeeded) of \($0) done" } ?? (succeeded > 0 ? succeeded.counted("time") : nil)
     }
 
     /// Joins the spans of each activity that overlap or are at most `gap` apart.
