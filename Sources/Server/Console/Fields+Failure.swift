@@ -25,7 +25,8 @@ extension Fields {
     init(failureOf run: RunDetail, in chart: RunChart?) {
         // A target's last attempt decides, and a failed `verify` follows a command that succeeded.
         var seen: Set<String?> = []
-        let attempts = run.commands.reversed().filter {
+        let commands = (chart?.failure?.earlierCommands ?? []) + run.commands
+        let attempts = commands.reversed().filter {
             $0.step == chart?.failure?.step && seen.insert($0.target).inserted
         }
         let failed = attempts.filter { $0.state != "succeeded" }

@@ -105,6 +105,8 @@ package struct RunChart: Hashable, Sendable {
         /// The step's title, with its iteration.
         package var title: String
         package var state: String
+        /// Its failed commands that are too old for ``RunDetail/commands``.
+        package var earlierCommands: [CommandDetail] = []
 
         package init(step: String, title: String, state: String) {
             self.step = step

@@ -60,10 +60,9 @@ extension ControlService {
             let summary = try await self.store.findRun(id)
             try principal.require(.read, on: summary.runbook, inEach: try await self.entry(of: summary).clusters)
             let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
-            let binding = view.machine.binding
-            var chart = view.log.chart(of: binding.plan, now: self.engine.clock.now.milliseconds)
+            var chart = view.chart(now: self.engine.clock.now)
             // A node that has left the configuration has no page.
-            let known = Set(binding.inventory.nodes.map(\.name))
+            let known = Set(view.machine.binding.inventory.nodes.map(\.name))
             for cluster in self.configuration.clusters
             where principal.may(.read, on: Self.nodesResource, in: .cluster(cluster.clusterName)) {
                 for node in cluster.nodes where known.contains(node.name) {

@@ -15,6 +15,8 @@ struct RunView: Sendable {
     /// The maximum number of timeline lines and of commands in one answer.
     private static let lineLimit = 500
     private static let commandLimit = 1_000
+    /// The number of failed commands that are kept beyond that limit.
+    private static let failureLimit = 20
     /// The number of characters at the end of each output stream that are shown.
     private static let outputLimit = 2_000
     /// The same for an ad-hoc command, whose output is its purpose.
@@ -25,7 +27,8 @@ struct RunView: Sendable {
     private(set) var eventCount = 0
     /// The point at which the journal contradicts the plan, if it does.
     private(set) var problem: String?
-    private(set) var log = StepLog()
+    private var log = StepLog()
+    private var earlierFailures: [CommandDetail] = []
     private var timeline: Timeline
     private var lines: [Timeline.Line] = []
     private var steps: [String: String] = [:]
@@ -67,6 +70,11 @@ struct RunView: Sendable {
         case .began(let id, _):
             self.begun.append(id)
             if let old = self.begun.dropLast(Self.commandLimit).last {
+                if let action = self.actions[old], let report = self.reports[old],
+                    case let command = Self.command(action, report), command.state != "succeeded"
+                {
+                    self.earlierFailures = self.earlierFailures.suffix(Self.failureLimit - 1) + [command]
+                }
                 (self.actions[old], self.reports[old]) = (nil, nil)
             }
         case .triggerCleared(let what, _): self.causeEnded = what
@@ -103,6 +111,13 @@ struct RunView: Sendable {
             self.iterations[StepKey(current).stepName.text] = iteration
         }
         (self.steps[step.stepName.text], self.keys[step.stepName.text]) = ("running", step)
+    }
+
+    func chart(now: Instant) -> RunChart? {
+        var chart = self.log.chart(of: self.machine.binding.plan, now: now.milliseconds)
+        let step = chart?.failure?.step
+        chart?.failure?.earlierCommands = self.earlierFailures.filter { $0.step == step }
+        return chart
     }
 
     func detail(of entry: RunEntry, from line: Int?) -> RunDetail {
