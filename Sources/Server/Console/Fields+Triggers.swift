@@ -10,7 +10,7 @@ extension Fields {
     private static let triggerStates: [(name: String, word: String, tone: String)] = [
         ("running", "run in progress", "busy"), ("refused", "refused", "bad"), ("held", "deferred", "warn"),
         ("observed", "would have run", "warn"), ("holding", "pending", "warn"), ("unknown", "unknown", "warn"),
-        ("started", "has run", "plain"), ("silenced", "silenced", "held"), ("none", "no result yet", "plain"),
+        ("started", "has fired", "plain"), ("silenced", "silenced", "held"), ("none", "no result yet", "plain"),
         ("quiet", "quiet", "good"),
     ]
     private static let responses = ["automatic": "runs", "approve": "asks for approval", "observe": "only notifies"]
