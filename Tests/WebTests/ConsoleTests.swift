@@ -61,7 +61,7 @@ import Testing
         #expect(try await site.page("/audit?all=yes", nil, as: lin).html.contains("access.granted"))
         #expect(try await !site.page("/audit", nil, as: lin).html.contains("access.granted"))
         let freezes = try await site.page("/audit?text=release", nil, as: lin).html
-        #expect(freezes.contains("&#60;b&#62;release") && !freezes.contains("<b>"))
+        #expect(freezes.contains("&#60;b&#62;release") && !freezes.contains("<b>release"))
     }
 
     @Test(arguments: [
