@@ -76,6 +76,7 @@ import Testing
             try await browser.click("#sign-in")
             try await browser.shows("lin", in: "#user")
             try await browser.open("\(site.address)/runbooks/clean")
+            try await browser.follow("#show-plan")
             try await browser.click("#start")
             try await browser.shows("not undone: a", in: "#heading")
             _ = try Selfheal.write("", "fixed", in: site.project.directory)
