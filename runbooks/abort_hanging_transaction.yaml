@@ -29,7 +29,8 @@ define:
   still_hanging: steps.check_again.results.map(r, r.hanging_transactions).flatten().filter(t, t in hanging)
 
 triggers:
-  - condition: cluster_is_up && brokers.exists(b, has_symptom(b, 'hanging_transaction'))
+  - title: A transaction hangs
+    condition: cluster_is_up && brokers.exists(b, has_symptom(b, 'hanging_transaction'))
     for: parameters.hanging_for
     cooldown: 30m
     limit: 6 per 24h

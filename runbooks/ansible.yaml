@@ -31,13 +31,15 @@ define:
 
 triggers:
   # The conditions of restart_service, with a longer delay so that a restart is tried first.
-  - for_each: { as: node, in: ensemble }
+  - title: A ZooKeeper member is down
+    for_each: { as: node, in: ensemble }
     condition: node.health == 'down' && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
     parameters: { nodes: node.name, recover: "true" }
     for: 5m
     cooldown: 10m
     limit: 6 per 24h
-  - for_each: { as: node, in: brokers }
+  - title: A broker is down
+    for_each: { as: node, in: brokers }
     condition: node.health == 'down'
     parameters: { nodes: node.name, recover: "true" }
     for: 5m

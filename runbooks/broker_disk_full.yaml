@@ -48,7 +48,8 @@ define:
   largest: "steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout)"
 
 triggers:
-  - condition: brokers.exists(b, has_symptom(b, 'disk_full'))
+  - title: A broker's disk is full
+    condition: brokers.exists(b, has_symptom(b, 'disk_full'))
     for: 1m
     cooldown: 1h
     limit: 3 per 24h

@@ -59,11 +59,13 @@ define:
 
 triggers:
   # An unreachable broker is unknown, not down. Neither trigger fires while too many brokers are unknown.
-  - condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers) && is_our_incident
+  - title: More than the threshold of brokers are down
+    condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers) && is_our_incident
     for: 15s
     cooldown: 1h
     limit: 2 per 24h
-  - condition: size(brokers.filter(b, b.health == 'down')) >= 2 && is_our_incident
+  - title: At least two brokers are down
+    condition: size(brokers.filter(b, b.health == 'down')) >= 2 && is_our_incident
     for: 1m
     cooldown: 1h
     limit: 2 per 24h

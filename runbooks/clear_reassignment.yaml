@@ -36,15 +36,18 @@ define:
   throttled: steps.check_throttles.results.filter(r, r.throttled).map(r, r.target)
 
 triggers:
-  - condition: cluster_is_up && (is_stalled || is_throttled && !is_moving && brokers.exists(b, has_symptom(b, 'lagging_follower')))
+  - title: A reassignment or a throttled replica makes no progress
+    condition: cluster_is_up && (is_stalled || is_throttled && !is_moving && brokers.exists(b, has_symptom(b, 'lagging_follower')))
     for: parameters.stalled_for
     cooldown: 1h
     limit: 3 per 24h
-  - condition: cluster_is_up && is_moving && !is_stalled
+  - title: A reassignment is running
+    condition: cluster_is_up && is_moving && !is_stalled
     for: parameters.running_for
     cooldown: 1h
     limit: 3 per 24h
-  - condition: cluster_is_up && is_throttled && !is_moving
+  - title: A throttle is set without a reassignment
+    condition: cluster_is_up && is_throttled && !is_moving
     for: parameters.throttled_for
     cooldown: 1h
     limit: 3 per 24h

@@ -43,7 +43,8 @@ define:
 
 triggers:
   # The symptom is the age of the oldest unread record, so the run measures against the lag that it finds.
-  - for_each: { as: broker, in: brokers }
+  - title: A consumer group lags on a healthy cluster
+    for_each: { as: broker, in: brokers }
     condition: >-
       has_symptom(broker, 'lagging_group') && brokers.all(b, b.serving && !has_symptom(b, 'unregistered')
       && !has_symptom(b, 'offline_partitions') && !has_symptom(b, 'lagging_follower') && !has_symptom(b, 'hanging_transaction'))

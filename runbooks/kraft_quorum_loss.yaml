@@ -34,7 +34,8 @@ define:
     'Check the network between them, their certificates and their disks. Do not restart any broker: it would stay down.'
 
 triggers:
-  - condition: size(controllers.filter(n, n.health == 'down')) * 2 >= size(controllers) && size(controllers) > 0
+  - title: At least half of the controllers are down
+    condition: size(controllers.filter(n, n.health == 'down')) * 2 >= size(controllers) && size(controllers) > 0
     for: 1m                                # an election takes seconds, a restart less than a minute
     cooldown: 30m
     limit: 2 per 24h

@@ -30,7 +30,8 @@ define:
 
 triggers:
   # A broker that is down with its data, or whose disk is full, has a runbook that loses nothing.
-  - condition: >-
+  - title: Partitions are offline, and no broker that is down has its data
+    condition: >-
       quorum_is_up && brokers.exists(b, b.serving && !has_symptom(b, 'unregistered') && has_symptom(b, 'offline_partitions'))
       && brokers.all(b, b.serving ? !has_symptom(b, 'unregistered') && !has_symptom(b, 'disk_full') : has_symptom(b, 'empty_disk'))
     for: parameters.offline_for

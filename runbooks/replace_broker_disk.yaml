@@ -35,7 +35,8 @@ define:
   before: steps.assess.results[0]
 
 triggers:
-  - for_each: { as: broker, in: brokers }
+  - title: A broker is down with an empty disk
+    for_each: { as: broker, in: brokers }
     condition: >-
       broker.health == 'down' && has_symptom(broker, 'empty_disk') && !has_symptom(broker, 'starting') && quorum_is_up
       && brokers.all(b, b == broker || b.serving && !has_symptom(b, 'offline_partitions'))

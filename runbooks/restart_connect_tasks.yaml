@@ -28,7 +28,8 @@ define:
 
 triggers:
   # A task that needs a broker that is down would fail again.
-  - condition: workers.exists(w, w.serving && has_symptom(w, 'failed_task')) && brokers.all(b, b.serving)
+  - title: A connector or task is in the failed state
+    condition: workers.exists(w, w.serving && has_symptom(w, 'failed_task')) && brokers.all(b, b.serving)
     for: parameters.failed_for
     cooldown: 30m
     limit: 6 per 24h

@@ -21,7 +21,8 @@ targets:
   chosen: { role: web, nodes: ["${{ parameters.node }}"] }
 
 triggers:
-  - for_each: { as: server, in: web }
+  - title: A web server is down
+    for_each: { as: server, in: web }
     condition: server.health == 'down'
     parameters: { node: server.name }
     for: 30s                               # give the node's service manager time to restart it

@@ -37,7 +37,8 @@ define:
     : size(controller) > 0 ? steps.check_controller.results[0].problem : steps.check_partitions.results[0].problem
 
 triggers:
-  - for_each: { as: node, in: ensemble + controllers + brokers }
+  - title: A member, controller or broker is down
+    for_each: { as: node, in: ensemble + controllers + brokers }
     condition: node.health == 'down'
     parameters: { node: node.name, only_if_down: "true" }
     for: 1m

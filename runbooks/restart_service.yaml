@@ -41,19 +41,22 @@ define:
 
 triggers:
   # A lost quorum has its own runbooks.
-  - for_each: { as: node, in: ensemble }
+  - title: A ZooKeeper member is down while the quorum holds
+    for_each: { as: node, in: ensemble }
     condition: node.health == 'down' && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
     parameters: { node: node.name }
     for: 30s                               # give the node's service manager time to restart it
     cooldown: 10m
     limit: 6 per 24h
-  - for_each: { as: node, in: "controllers.filter(n, !('kafka_broker' in n.roles))" }
+  - title: A controller is down while the quorum holds
+    for_each: { as: node, in: "controllers.filter(n, !('kafka_broker' in n.roles))" }
     condition: node.health == 'down' && size(controllers.filter(n, n.serving)) >= quorum(controllers)
     parameters: { node: node.name }
     for: 30s
     cooldown: 10m
     limit: 6 per 24h
-  - for_each: { as: node, in: brokers }
+  - title: A broker is down
+    for_each: { as: node, in: brokers }
     condition: >-
       node.health == 'down' && [node].all(b, needs_start) && (!settings.one_runbook_per_incident
       || quorum_is_up && !brokers.exists(b, b != node && b.health == 'down' && needs_start))
@@ -62,14 +65,16 @@ triggers:
     cooldown: 10m
     limit: 6 per 24h
   # A broker that hangs accepts connections until its queue is full, and the cluster stops listing it.
-  - for_each: { as: node, in: brokers }
+  - title: A broker hangs or is unregistered
+    for_each: { as: node, in: brokers }
     condition: (has_symptom(node, 'hung') || node.health == 'up' && has_symptom(node, 'unregistered')) && quorum_is_up
     parameters: { node: node.name }
     for: 1m
     cooldown: 10m
     limit: 6 per 24h
   # Log recovery can be slow. The run waits for the broker, and reports it if it does not come up.
-  - for_each: { as: node, in: brokers }
+  - title: A broker is still starting
+    for_each: { as: node, in: brokers }
     condition: node.health == 'down' && has_symptom(node, 'starting')
     parameters: { node: node.name }
     for: 30m

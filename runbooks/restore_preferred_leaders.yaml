@@ -30,7 +30,8 @@ define:
   displaced: "found.filter(r, r.displaced_leaders > 0).map(r, r.target.name + ': ' + string(r.displaced_leaders))"
 
 triggers:
-  - condition: >-
+  - title: Partitions are not led by their preferred leaders
+    condition: >-
       cluster_is_up && brokers.exists(b, has_symptom(b, 'displaced_leaders'))
       && !brokers.exists(b, has_symptom(b, 'lagging_follower') || has_symptom(b, 'offline_directory')
       || has_symptom(b, 'offline_partitions') || has_symptom(b, 'reassigning'))

@@ -63,7 +63,8 @@ targets:
 
 triggers:
   # An isolated datacenter times out, so its health is unknown rather than down. 'problem' reports the timeout.
-  - condition: size(primary_brokers) > 0 && primary_brokers.all(n, n.problem != '' || n.health == 'down')
+  - title: Every primary broker is down or unreachable
+    condition: size(primary_brokers) > 0 && primary_brokers.all(n, n.problem != '' || n.health == 'down')
     for: parameters.detection_threshold
     parameters: { isolated_for: parameters.detection_threshold }
     cooldown: 2h

@@ -44,14 +44,16 @@ define:
   names_broker: r.stdout.trim().split('\n').exists(l, l == string(b.id))
 
 triggers:
-  - condition: >-
+  - title: Exactly one broker is down
+    condition: >-
       brokers.exists_one(b, b.health == 'down') && brokers.filter(b, b.health != 'down').all(b, b.serving)
       && !settings.one_runbook_per_incident
     for: 5m                                # long enough to ignore a planned restart
     cooldown: 1h
     limit: 3 per 24h
   # A full disk, a throttle and offline partitions have their own runbooks.
-  - condition: >-
+  - title: A follower lags or a log directory is offline
+    condition: >-
       brokers.exists(b, has_symptom(b, 'lagging_follower') || has_symptom(b, 'offline_directory')) && cluster_is_up
       && !brokers.exists(b, has_symptom(b, 'disk_full') || has_symptom(b, 'throttled') || has_symptom(b, 'reassigning')
       || has_symptom(b, 'offline_partitions'))

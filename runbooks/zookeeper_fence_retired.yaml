@@ -31,7 +31,8 @@ define:
     + ' connected to them.'
 
 triggers:
-  - condition: retired.exists(n, n.answered)
+  - title: A retired member answers
+    condition: retired.exists(n, n.answered)
     for: 10s
     cooldown: 1m
     limit: 6 per 24h

@@ -50,7 +50,8 @@ define:
     : steps.look_once_more.succeeded ? steps.look_once_more.results : members
 
 triggers:
-  - condition: size(ensemble.filter(n, n.serving)) < quorum(ensemble)
+  - title: ZooKeeper has no quorum
+    condition: size(ensemble.filter(n, n.serving)) < quorum(ensemble)
     for: 30s                               # long enough to ignore an election
     cooldown: 30m
     limit: 2 per 24h

@@ -21,11 +21,15 @@ import Testing
     }
 
     @Test(arguments: [
-        (#"{ condition: "nodes.exists(n, n.health == 'down')", for: 20s }"#, "a node of nodes is down for 20s"),
-        (#"{ condition: "nodes.all(x, !x.serving)", for: 20s }"#, "every node of nodes is not serving for 20s"),
+        (#"{ condition: "nodes.exists(n, n.health == 'down')", for: 20s }"#, "any of nodes is down for 20s"),
+        (#"{ condition: "nodes.all(x, !x.serving)", for: 20s }"#, "all of nodes are not serving for 20s"),
         (
             #"{ condition: "size(nodes.filter(n, n.serving)) < quorum(nodes)", for: 20s }"#,
-            "nodes has no quorum for 20s"
+            "no quorum of nodes is serving for 20s"
+        ),
+        (
+            #"{ for_each: { as: n, in: nodes }, condition: "n.health == 'down'", for: 20s }"#,
+            "one of nodes is down for 20s"
         ),
         ("{ alert: Down }", "the alert Down fires"),
     ])
@@ -34,10 +38,12 @@ import Testing
         #expect(found.words == expected && found.expression == nil)
     }
 
-    @Test func `a condition with a further part keeps its expression`() throws {
-        let condition = "nodes.exists(n, n.health == 'down') && size(nodes) > 2"
+    @Test func `a condition that has no paraphrase keeps its expression, with or without a title`() throws {
+        let condition = "size(nodes.filter(n, n.serving)) * 2 < size(nodes)"
         let found = try Self.words(of: "{ condition: \"\(condition)\", for: 20s }")
         #expect(found.words == "its condition is true for 20s" && found.expression == condition)
+        let titled = try Self.words(of: "{ title: Most nodes are down, condition: \"\(condition)\", for: 20s }")
+        #expect(titled.words == "Most nodes are down for 20s" && titled.expression == condition)
     }
 
     @Test func `an open problem names only the nodes that still fail`() throws {

@@ -51,10 +51,12 @@ struct NodeMap {
         }
     }
 
-    /// Sorts by rank, and otherwise keeps the inventory's order.
+    /// Sorts by rank, and then by name, with `web2` before `web10`.
     private static func ordered(_ nodes: [NodeStatus]) -> [NodeStatus] {
-        let ranks = nodes.map { self.rank(of: $0) }
-        return nodes.indices.sorted { (ranks[$0], $0) < (ranks[$1], $1) }.map { nodes[$0] }
+        let keys = nodes.map { node in
+            (self.rank(of: node), node.name.filter { !$0.isNumber }, node.name.utf8.count, node.name)
+        }
+        return nodes.indices.sorted { keys[$0] < keys[$1] }.map { nodes[$0] }
     }
 
     private static func rank(of node: NodeStatus) -> Int {

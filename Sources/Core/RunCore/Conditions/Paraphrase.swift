@@ -178,6 +178,11 @@ extension Expression {
         Paraphrase().condition(self.cel.root)
     }
 
+    /// Restates a condition on one variable as a predicate, such as `is down`, or returns `nil`.
+    package func paraphrase(about variable: String) -> String? {
+        Paraphrase(element: variable).condition(self.cel.root)
+    }
+
     /// The name of its value in English, or `nil` if it is too complex for that.
     package var noun: String? {
         Paraphrase().noun(self.cel.root)

@@ -17,7 +17,7 @@ extension Plan {
     private var headerNeedsSecondFormat: Bool {
         self.description != nil || self.parameters.contains(where: \.kind.needsSecondFormat)
             || self.allSelections.contains { $0.labels != nil } || self.hasComputedLocks
-            || self.triggers.contains { $0.computedHoldsFor != nil || $0.readsSymptoms }
+            || self.triggers.contains { $0.title != nil || $0.computedHoldsFor != nil || $0.readsSymptoms }
             || self.assumptions?.summarized != nil
             || self.assumptions?.fullStop != nil || self.assumptions?.leftStopped != nil
             || self.assumptions?.callerNotifies != nil

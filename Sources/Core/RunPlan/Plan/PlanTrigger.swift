@@ -22,6 +22,8 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
         }
     }
 
+    /// The condition in the author's words.
+    package var title: String?
     /// `nil` if the trigger has one condition for all nodes.
     package var forEach: ForEach?
     package var condition: Expression
@@ -48,6 +50,7 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
     }
 
     private enum CodingKeys: String, CodingKey {
+        case title = "title"
         case forEach = "forEach"
         case condition = "condition"
         case holdsFor = "holdsFor"

@@ -21,6 +21,7 @@ extension RunbookCompiler {
             return nil
         }
         var trigger = PlanTrigger(condition: condition, holdsFor: syntax.holdsFor?.value ?? .zero)
+        trigger.title = syntax.title?.value
         trigger.computedHoldsFor = syntax.computedHoldsFor.flatMap { self.holdTime($0, among: declared) }
         self.checkReadsNoNodeParameter([condition] + parameters.map(\.value), in: syntax)
         trigger.parameters = parameters.isEmpty ? nil : parameters

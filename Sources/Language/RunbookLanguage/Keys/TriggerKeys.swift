@@ -16,6 +16,7 @@ extension KeyTable {
                 "Starts the runbook on a POST to /webhooks/NAME. The configuration must list the name under 'http.webhooks'."
             ),
             Key("cron", .text, "Starts the runbook on a schedule, such as '30 3 * * sun'."),
+            Key("title", .text, "The condition in words, such as 'A broker is down', for the console."),
             Key("for_each", .table(.triggerForEach), "Evaluates the condition separately for each node of a list."),
             Key(
                 "for",
@@ -47,7 +48,8 @@ extension KeyTable {
         ],
         rules: [
             .exactlyOne(of: ["condition", "alert", "webhook", "cron"]), .key("for", needs: "condition"),
-            .key("for_each", needs: "condition"), .key("timezone", needs: "cron"), .key("catch_up", needs: "cron"),
+            .key("for_each", needs: "condition"), .key("title", needs: "condition"), .key("timezone", needs: "cron"),
+            .key("catch_up", needs: "cron"),
             .key("identified_by", needs: "webhook"), .key("resolved_when", needs: "webhook"),
         ]
     )

@@ -11,7 +11,8 @@ extension RunbookParser {
     private static let kinds = ["condition", "alert", "webhook", "cron"]
     /// The keys that only some trigger kinds accept.
     private static let keys: [(name: String, of: Set<String>)] = [
-        ("for", ["condition"]), ("times", ["condition", "alert", "webhook"]), ("labels", ["alert", "webhook"]),
+        ("for", ["condition"]), ("title", ["condition"]), ("times", ["condition", "alert", "webhook"]),
+        ("labels", ["alert", "webhook"]),
         ("parameters", ["condition", "alert", "webhook"]),
         ("timezone", ["cron"]), ("catch_up", ["cron"]), ("for_each", ["condition"]),
         ("identified_by", ["webhook"]), ("resolved_when", ["webhook"]),
@@ -24,6 +25,7 @@ extension RunbookParser {
         }
         defer { reader.finish() }
         let kinds = reader.pairs(of: Self.kinds)
+        let title = reader.plainText("title")
         let forEachNode = reader.take("for_each")
         let forEach = forEachNode.flatMap(self.triggerForEach)
         let (holdsFor, computedHoldsFor) = self.delay("for", &reader)
@@ -73,6 +75,7 @@ extension RunbookParser {
             }
             syntax.triggers.append(
                 TriggerSyntax(
+                    title: title,
                     forEach: forEach,
                     condition: condition,
                     parameters: self.arguments(parameters ?? [], reader),

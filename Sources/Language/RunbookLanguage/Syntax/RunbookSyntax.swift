@@ -90,6 +90,7 @@ package struct TriggerSyntax: Sendable {
         package var nodes: ExpressionSyntax
     }
 
+    package var title: Spanned<String>?
     package var forEach: ForEach?
     package var condition: ExpressionSyntax
     /// The parameters for the run, computed from the condition's facts.
