@@ -695,3 +695,10 @@ for (repository, version, product) in indirectPackages {
 if let names = Context.environment["SELFHEAL_TESTS"] {
     package.targets.removeAll { $0.type == .test && !names.split(separator: " ").contains(Substring($0.name)) }
 }
+
+// A quick build writes no index, but SwiftPM needs one of each test target, in which it looks for XCTest cases.
+if let path = Context.environment["SELFHEAL_TEST_INDEX"] {
+    for target in package.targets where target.type == .test {
+        target.swiftSettings = strict + [.unsafeFlags(["-index-store-path", path, "-index-ignore-system-modules"])]
+    }
+}
