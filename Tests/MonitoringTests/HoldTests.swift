@@ -105,6 +105,25 @@ import Testing
         )
     }
 
+    @Test(arguments: [("restarts", true), ("reads", false)])
+    func `a local command in a loop over nodes may change them`(effect: String, isRefused: Bool) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: roll
+            targets: { nodes: { role: node } }
+            steps:
+              - for_each: { as: n, in: nodes }
+                steps: [{ id: inside, run: { local: true, command: [ctl, "${{ n.name }}"], effect: \(effect) } }]
+              - { id: after, run: { local: true, command: [ctl], effect: changes } }
+            """
+        )
+        let inventory = MonitorFixture.inventory(nodes: 3)
+        let binding = RunBinding(run: "run", plan: plan, parameters: [:], inventory: inventory, requestedBy: "lin")
+        let refusal = HoldRules(binding, isTriggered: true)
+            .refusalToStart(under: [Self.hold(["n2"])], at: Instant(milliseconds: 0))
+        #expect(isRefused ? refusal?.contains("n2 is held by ada") == true : refusal == nil)
+    }
+
     @Test func `a run that may change a held node does not start, and says so`() throws {
         var watching = Self.watching([try Self.healer(targets: "nodes")], under: Self.hold(["n1"]))
         watching.answer(Self.down, from: "n2")

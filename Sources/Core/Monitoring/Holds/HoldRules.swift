@@ -62,8 +62,19 @@ package struct HoldRules: Sendable {
 
 extension RunBinding {
     /// The nodes that a command of the run may change, including every candidate of a computed target.
+    ///
+    /// A local command or a request names no node, so it counts for the nodes of the loops around it.
     var nodesThatMayChange: Set<NodeName> {
-        let changes = PlanPreview(of: self).steps.filter { $0.state.action.acting?.effect.isMutating ?? false }
-        return Set(changes.flatMap { $0.targets?.candidates ?? [] })
+        var nodes: Set<NodeName> = []
+        var loops: [PlanPreview.Step] = []
+        for step in PlanPreview(of: self).steps {
+            loops.removeAll { $0.depth >= step.depth }
+            if case .forEach = step.state.action {
+                loops.append(step)
+            } else if step.state.action.acting?.effect.isMutating == true {
+                nodes.formUnion(step.targets?.candidates ?? loops.flatMap { $0.targets?.candidates ?? [] })
+            }
+        }
+        return nodes
     }
 }
