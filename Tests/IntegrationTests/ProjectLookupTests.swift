@@ -65,6 +65,15 @@ extension IntegrationTests {
             #expect(empty.status == 1 && empty.complaint.contains("there is no runbook"), "\(empty)")
         }
 
+        @Test func `check refuses a directory whose daemon could not start`() async throws {
+            let project = try self.project([
+                "selfheal.yaml": "\(Self.cluster)\nwatch: { runbooks: [greet.yaml] }",
+                "greet.yaml": Self.runbook("greet"),
+            ])
+            let check = try await project.run("check", project.directory)
+            #expect(check.status == 1 && check.output.contains("trigger"), "\(check)")
+        }
+
         @Test func `the help begins with the ten everyday commands`() async throws {
             let lines = try await Selfheal.run("--help").output.split(separator: "\n")
             let section = lines.drop { !$0.hasSuffix("SUBCOMMANDS:") }.dropFirst().prefix { $0.hasPrefix(" ") }

@@ -56,7 +56,13 @@ package struct RunbookFile {
     }
 
     /// Loads a file like ``load(_:)``, but also recognizes and checks configurations, scenarios and test files.
-    package static func loadToCheck(_ path: String, _ sources: ConfigurationSources) -> RunbookFile {
+    ///
+    /// With `asProject`, the daemon must also be able to watch the runbooks that a configuration lists.
+    package static func loadToCheck(
+        _ path: String,
+        _ sources: ConfigurationSources,
+        asProject: Bool = false
+    ) -> RunbookFile {
         guard case .success(let bytes) = TextFile.read(path) else {
             return self.load(path)
         }
@@ -92,7 +98,10 @@ package struct RunbookFile {
             baseDirectory: TextFile.directory(of: path),
             leavingOutIncompleteChannels: true
         )
-        let checked = WatchRules.withMaintenanceChecked(loaded)
+        var checked = WatchRules.withMaintenanceChecked(loaded)
+        if asProject {
+            checked = WatchRules.withRunbooksChecked(checked)
+        }
         return self.of(checked, checked.files.first ?? document.file)
     }
 

@@ -57,7 +57,9 @@ struct Check: ParsableCommand {
     func run() throws {
         var configuration: LoadedConfiguration?
         func load(_ files: [String]) -> [RunbookFile] {
-            let loaded = files.map { RunbookFile.loadToCheck($0, self.layers.sources) }
+            let loaded = files.map {
+                RunbookFile.loadToCheck($0, self.layers.sources, asProject: !self.files.contains($0))
+            }
             // With several configurations, it is unclear which one the runbooks belong to.
             let configurations = loaded.compactMap(\.configuration)
             configuration = configurations.count == 1 ? configurations[0] : configurations.isEmpty ? configuration : nil
