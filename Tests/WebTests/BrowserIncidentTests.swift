@@ -74,7 +74,7 @@ struct BrowserIncidentTests {
             try await browser.open(site.loginLink(for: "lin"))
             try await browser.click("#sign-in")
             try await browser.shows("web2 is down", in: "#now")
-            try await browser.shows("Will start the daemon's machine", in: "#effects")
+            try await browser.shows("Will send a local command (starts)", in: "#effects")
             try await browser.shows("live", in: "#connection")
             #expect(try await browser.path(ofCookie: "selfheal_session") == "/selfheal")
             try await self.inspect(

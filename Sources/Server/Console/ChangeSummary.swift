@@ -30,18 +30,28 @@ struct ChangeSummary: Equatable {
         for (effect, verb) in Self.verbs {
             for isCertain in [true, false] {
                 let group = changes.filter { $0.effect == effect && $0.isCertain == isCertain }
-                guard let position = group.first.flatMap({ changes.firstIndex(of: $0) }) else {
-                    continue
+                for part in [group.filter { $0.nodes != nil }, group.filter { $0.nodes == nil }] {
+                    guard let first = part.first, let position = changes.firstIndex(of: first) else {
+                        continue
+                    }
+                    let action = "\(isCertain ? "Will" : "May") \(first.nodes == nil ? "send" : verb)"
+                    let place = first.nodes == nil ? Self.kinds(of: part, effect) : Self.place(of: part)
+                    found.append((position, Line(action: action, place: place, steps: part.map(\.title))))
                 }
-                let action = "\(isCertain ? "Will" : "May") \(verb)"
-                found.append((position, Line(action: action, place: Self.place(of: group), steps: group.map(\.title))))
             }
         }
         self.lines = found.prefix(Self.lineLimit).sorted { $0.position < $1.position }.map { $0.line }
         self.omitted = found.dropFirst(Self.lineLimit).reduce(0) { $0 + $1.line.steps.count }
     }
 
-    /// Names what the steps act on.
+    /// Describes steps that name no node.
+    private static func kinds(of changes: [PlannedChange], _ effect: String) -> String {
+        let local = changes.contains { !$0.isRequest } ? ["a local command"] : []
+        let requests = changes.contains { $0.isRequest } ? ["a request"] : []
+        return "\((local + requests).joined(separator: " and ")) (\(effect.replacing("_", with: " ")))"
+    }
+
+    /// Names the nodes that the steps act on, beginning with those of the first step.
     private static func place(of changes: [PlannedChange]) -> String {
         var seen: Set<String> = []
         let known = changes.filter { $0.atMost == nil }.flatMap { $0.nodes ?? [] }.filter { seen.insert($0).inserted }
@@ -54,9 +64,9 @@ struct ChangeSummary: Equatable {
             let most = open.compactMap(\.atMost).reduce(0, +)
             places.append("\(most < candidates.count ? "up to \(most)" : "any") of \(candidates.brief)")
         }
-        let hostless = changes.filter { $0.nodes == nil }
-        places += hostless.contains { !$0.isRequest } ? ["the daemon's machine"] : []
-        places += hostless.contains { $0.isRequest } ? ["the target of a request"] : []
+        if changes.first?.atMost != nil {
+            places.reverse()
+        }
         return places.joined(separator: ", and ")
     }
 }

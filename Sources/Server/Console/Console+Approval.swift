@@ -29,7 +29,7 @@ extension Console {
             "refusal": refusal.map { isChanged ? "The request changed after you opened it." : $0.detail },
             "paragraphs": Fields.prose(run.description),
             "isChanged": isChanged && gate != nil, "others": others, "seen": run.timelineLength,
-            "comment": visit.form["comment"],
+            "comment": visit.form["comment"], "retryOf": run.retryOf,
             "changes": run.timeline.filter { $0.number >= seen && $0.weight != "detail" }.suffix(Self.changeLimit).map {
                 Fields($0)
             },

@@ -43,7 +43,7 @@ extension Console {
         let fields: Fields = [
             "node": name, "nodeQuery": name.percentEncoded, "nodeAddress": Fields.address(ofNode: name),
             "state": Fields.state(node.health), "leads": node.leads, "isHeld": node.isHeld == true,
-            "about": (node.roles + places).joined(separator: " · ").printable,
+            "about": (node.roles + places).filter { !$0.isEmpty }.joined(separator: " · ").printable,
             "problems": problems, "holds": holds.map { Self.fields(of: $0) },
             "mayHold": mayMaintain && !holds.contains { $0.state == "active" && $0.run == nil },
             "strips": Fields.strips(of: detail), "events": Fields.events(of: detail),

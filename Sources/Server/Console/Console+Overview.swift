@@ -83,6 +83,8 @@ extension Console {
             let problem = others.firstIndex { $0.run == run.run }.map { others.remove(at: $0) }
             shown.append(problem.map { Fields(problem: $0, waiting: run) } ?? Fields(waiting: run))
         }
+        // A problem that maintenance delays is expected, so it comes last.
+        others = others.filter { $0.state != "delayed" } + others.filter { $0.state == "delayed" }
         shown += others.prefix(self.listLimit).map { Fields(problem: $0, waiting: nil) }
         return (
             shown, max(others.count - self.listLimit, 0) + status.omittedProblems,

@@ -119,7 +119,8 @@ extension StepLog {
         let notable = results.last { $0.end == nil } ?? results.last { $0.hasFailed }
         let reused = last.owner.map { self.visits[$0].reused } ?? 0
         row.state = notable?.state ?? (succeeded + reused == total ? "succeeded" : nil)
-        row.note = total.map { "\(succeeded) of \($0) done" } ?? (succeeded > 0 ? succeeded.counted("time") : nil)
+        row.note =
+            total.map { "\(succeeded + reused) of \($0) done" } ?? (succeeded > 0 ? succeeded.counted("time") : nil)
     }
 
     /// Joins the spans of each activity that overlap or are at most `gap` apart.
