@@ -664,7 +664,7 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-/// The packages that only other packages need. They are pinned too, so that every clone builds the same code.
+/// The packages that only other packages need, which are pinned so that every clone builds the same code.
 let indirectPackages: [(repository: String, version: Version, product: String)] = [
     ("swift-server/async-http-client", "1.37.0", "AsyncHTTPClient"),
     ("apple/swift-algorithms", "1.2.1", "Algorithms"),
