@@ -91,7 +91,8 @@ import Testing
 
                 let refused: [(TLSOptions, String)] = [
                     (.init(certificate: own.certificate, key: own.key), "failed certificate verification"),
-                    (.init(authorities: own.certificate), "certificate"),
+                    // The alert for a missing client certificate depends on Java's version.
+                    (.init(authorities: own.certificate), "alert"),
                 ]
                 for (encryption, reason) in refused {
                     let found = await facts(encryption)

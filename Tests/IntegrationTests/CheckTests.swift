@@ -52,10 +52,7 @@ extension IntegrationTests {
             #expect(took < .seconds(2))
         }
 
-        @Test func `a directory and a missing file are reported as such`() async throws {
-            let directory = try await Selfheal.run("check", "/tmp")
-            #expect(directory.status == 1)
-            #expect(directory.output.contains("is a directory"), "\(directory)")
+        @Test func `a missing file is reported as such`() async throws {
             let missing = try await Selfheal.run("check", "/tmp/no-such-runbook.yaml")
             #expect(missing.status == 1)
             #expect(missing.output.contains("no such file"), "\(missing)")

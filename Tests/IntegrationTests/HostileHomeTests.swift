@@ -35,9 +35,11 @@ extension IntegrationTests {
                 """
             )
             let configuration = try self.lab.configuration("hostile")
-            let home = String(cString: getpwuid(getuid()).pointee.pw_dir)
+            // The real home directory stays visible, because the program or its libraries may be in it.
             let script = """
-                mount --bind '\(self.lab.directory)/hostile' '\(home)'
+                export HOME='\(self.lab.directory)/hostile'
+                { echo "$(id -un):x:$(id -u):$(id -g)::$HOME:/bin/sh"; cat /etc/passwd; } >"$HOME.passwd"
+                mount --bind "$HOME.passwd" /etc/passwd
                 if [ -e /etc/ssh/ssh_config ]; then mount --bind '\(file)' /etc/ssh/ssh_config; fi
                 ssh -o BatchMode=yes anywhere true </dev/null >/dev/null 2>&1
                 [ -e '\(mark)' ] || exit 9

@@ -12,6 +12,7 @@ import Testing
         let plan = try PlanFixture.plan(
             """
             runbook: heal
+            parameters: { node: { type: string, default: n1 } }
             targets: { nodes: { role: node } }
             triggers: [\(trigger)]
             steps: [{ id: done, finish: { outcome: succeeded } }]
@@ -28,7 +29,7 @@ import Testing
             "no quorum of nodes is serving for 20s"
         ),
         (
-            #"{ for_each: { as: n, in: nodes }, condition: "n.health == 'down'", for: 20s }"#,
+            #"{ for_each: { as: n, in: nodes }, condition: "n.health == 'down'", parameters: { node: n.name }, for: 20s }"#,
             "one of nodes is down for 20s"
         ),
         ("{ alert: Down }", "the alert Down fires"),

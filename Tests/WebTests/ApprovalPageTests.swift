@@ -32,7 +32,8 @@ import Testing
         defer { daemon.signal(SIGKILL) }
         let html = try await site.page("/runs/\(site.runAtGate().run)/approval", as: site.signIn("lin")).html
         for text in [
-            "Will wipe data on <b>", "May stop <b>", "<b>Cannot be undone:</b> wipe",
+            "Will send <b>a local command (wipes)", "May send <b>a local command (stops)",
+            "<b>Cannot be undone:</b> wipe",
             #"<li>read <a href="https://wiki.example.com/guide""#, "<li>note [mine](https://other.example.com/)</li>",
         ] {
             #expect(html.contains(text), "\(text) in \(html)")
