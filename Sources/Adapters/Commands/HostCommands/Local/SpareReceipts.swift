@@ -49,12 +49,14 @@ final class SpareReceipts: Sendable {
         self.fill()
     }
 
-    /// Creates a spare for the next command of a sequence.
+    /// Creates a spare for the next command of a sequence, if none is left.
     func replaceOne(in store: LocalReceiptStore) {
-        guard self.state.withLock({ $0.store != nil }) else {
-            return self.prepare(store, keeping: 1)
+        let (isPrepared, isEmpty) = self.state.withLock { ($0.store != nil, $0.directories.isEmpty) }
+        if !isPrepared {
+            self.prepare(store, keeping: 1)
+        } else if isEmpty {
+            _ = self.making.withLock { _ in self.add() }
         }
-        _ = self.making.withLock { _ in self.add() }
     }
 
     /// Returns the cached incarnation while a spare proves that the store is unchanged, or `nil` if it must be read.
