@@ -29,10 +29,10 @@ struct CapacityEstimate {
     /// The CPU seconds of one probe, including a plug-in's own process.
     private static let probeSeconds = ["socket": 0.000_113, "http": 0.000_22, "nagios": 0.003_5]
     /// This includes the pages of the program that the kernel keeps mapped, which vary by 20 MB.
-    private static let baseMegabytes = 50.0
-    private static let nodeMegabytes = 0.005
+    private static let baseMegabytes = 62.0
+    private static let nodeMegabytes = 0.006_3
     private static let emptyStoreMegabytes = 0.13
-    private static let storedNodeMegabytes = 0.000_26
+    private static let storedNodeMegabytes = 0.000_38
     /// A run of 20 commands without output, and its audit records.
     private static let runMegabytes = 0.017
     private static let auditedRunMegabytes = 0.012
