@@ -8,17 +8,17 @@ import Testing
 
 /// Tests the overview and a node's page with a real daemon.
 @Suite struct NodePageTests {
-    private static let mend = """
-        runbook: mend
+    private static let heal = """
+        runbook: heal
         title: Mend a server
         parameters: { node: { type: node, role: web } }
         targets: { web: { role: web } }
         triggers: [{ for_each: { as: n, in: web }, condition: "n.health == 'down'", parameters: { node: n.name }, for: 1h }]
-        steps: [{ id: mend, run: { local: true, command: ["true"], effect: changes } }]
+        steps: [{ id: heal, run: { local: true, command: ["true"], effect: changes } }]
         """
 
     private static func site(node: ClosedPort) throws -> Site {
-        let site = try Site(files: ["mend.yaml": Self.mend])
+        let site = try Site(files: ["heal.yaml": Self.heal])
         let text = """
             cluster:
               name: shop
@@ -27,7 +27,7 @@ import Testing
                 - { name: db1, host: 127.0.0.1, roles: [db] }
             http: { listen: "127.0.0.1:\(site.port)" }
             monitoring: { interval: 1s, down_after: 1, up_after: 1 }
-            watch: { runbooks: [mend.yaml], manual: [greet.yaml], ask: { from: [role:sre] } }
+            watch: { runbooks: [heal.yaml], manual: [greet.yaml], ask: { from: [role:sre] } }
             \(Site.people)
             security: { rbac: { permissions: { sre: ["*:*"], viewer: ["read:greet"] } } }
 
@@ -56,7 +56,7 @@ import Testing
         #expect(overview.contains("1 down") && overview.contains("nodes/db1"))
         #expect(try await !site.page("/?nodes=down", as: lin).html.contains("nodes/db1"))
 
-        #expect(try await site.call("/runbooks/mend/start", ["parameters": ["node": "web1"]], as: token).status < 300)
+        #expect(try await site.call("/runbooks/heal/start", ["parameters": ["node": "web1"]], as: token).status < 300)
         let form = ["nodes": "web1", "page": "web1", "for": "1h", "reason": "<b>disk"]
         let held = try await site.page("/maintenance/start", form, as: lin)
         #expect(held.header("location").hasSuffix("nodes/web1"))
@@ -73,7 +73,7 @@ import Testing
         let detail = try await Self.history(of: site, as: token, until: ["down", "up"])
         let end = try #require(detail["health"]?[0]?["until"]?.intValue)
         #expect(try #require(detail["health"]?[1]?["since"]?.intValue) > end + 1_000)
-        #expect(detail["holds"]?.arrayValue?.count == 1 && detail["runs"]?[0]?["runbook"] == "mend")
+        #expect(detail["holds"]?.arrayValue?.count == 1 && detail["runs"]?[0]?["runbook"] == "heal")
         let html = try await site.page("/nodes/web1?cluster=shop", as: lin).html
         for text in ["connection refused", "mark bad", "mark good", "Release web1", "with.node=web1"] {
             #expect(html.contains(text), "\(text)")
