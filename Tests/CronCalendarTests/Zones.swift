@@ -11,9 +11,11 @@ import RunVocabulary
 enum Zones {
     /// Zones in both hemispheres, with half-hour offsets, a half-hour shift, shifts without a regular rule, and no
     /// shifts.
+    ///
+    /// Foundation has its own copy of the database, so a zone whose rules changed recently cannot be compared.
     static let names = [
         "UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "America/Santiago", "Asia/Kolkata",
-        "Africa/Casablanca", "Pacific/Apia", "Pacific/Chatham", "America/St_Johns",
+        "America/Sao_Paulo", "Pacific/Apia", "Pacific/Chatham", "America/St_Johns",
     ]
 
     static func rules(_ name: String) throws -> ZoneRules {
