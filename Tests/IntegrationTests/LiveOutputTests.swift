@@ -33,7 +33,9 @@ import Testing
     }
 
     /// Starts a runbook with one command, whose keys are `keys`.
-    private func start(_ keys: [String], usesSecret: Bool = false, timeout: String = "1m") throws -> Running {
+    ///
+    /// The default timeout is long because other suites can delay a test's ``release()`` by more than a minute.
+    private func start(_ keys: [String], usesSecret: Bool = false, timeout: String = "10m") throws -> Running {
         let runbook = """
             runbook: say
             targets: { web: { role: web } }
