@@ -15,7 +15,7 @@ enum Zones {
     /// Foundation has its own copy of the database, so a zone whose rules changed recently cannot be compared.
     static let names = [
         "UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "America/Santiago", "Asia/Kolkata",
-        "America/Sao_Paulo", "Pacific/Apia", "Pacific/Chatham", "America/St_Johns",
+        "Europe/Istanbul", "Pacific/Apia", "Pacific/Chatham", "America/St_Johns",
     ]
 
     static func rules(_ name: String) throws -> ZoneRules {
