@@ -26,8 +26,11 @@ import Testing
     /// Port names and runbook names may be any scalar.
     static let lenient: Set<String> = ["'port' is true", "'runbook' is true"]
 
-    /// The mutations that only the parser refuses: a schema's pattern does not apply to a boolean.
-    static let unmatched: Set<String> = ["'max_output' is true"]
+    /// The mutations that only the parser refuses.
+    ///
+    /// A schema's pattern does not apply to a boolean, and the `else` of an `if` shares its schema with that of an
+    /// `ensure`, which may be text.
+    static let unmatched: Set<String> = ["'max_output' is true", "'else' is true"]
 
     static let everyVerb = """
         runbook: every_verb
