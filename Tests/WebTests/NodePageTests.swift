@@ -10,7 +10,7 @@ import Testing
 @Suite struct NodePageTests {
     private static let heal = """
         runbook: heal
-        title: Mend a server
+        title: Heal a server
         parameters: { node: { type: node, role: web } }
         targets: { web: { role: web } }
         triggers: [{ for_each: { as: n, in: web }, condition: "n.health == 'down'", parameters: { node: n.name }, for: 1h }]
@@ -90,7 +90,7 @@ import Testing
         #expect(try await !site.page("/nodes/web1", as: lin).html.contains("Diagnosed at"))
         #expect(try await site.page("/nodes/web1", [:], as: lin).html.contains("Diagnosed at"))
         let other = try await site.page("/nodes/db1", as: lin).html
-        #expect(other.contains("No monitor probes this node") && !other.contains("Mend a server"))
+        #expect(other.contains("No monitor probes this node") && !other.contains("Heal a server"))
         for path in ["/nodes/web9", "/nodes/web1?cluster=other"] {
             #expect(try await site.page(path, as: lin).status == 404, "\(path)")
         }
