@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunCore
 import RunPlan
 import RunSimulator
 import RunTestSupport
@@ -59,6 +60,14 @@ import Testing
             for rest in Self.scenarios(for: plan) {
                 let scenario = "scenario: generated\n\(runbook.scenarioCluster)\(rest)"
                 let history = History(plan: plan, result: try Self.simulate(plan, scenario, seed: seed))
+                // The proofs assume that an operator settles commands in doubt, and no simulated one does.
+                if history.waitsForOperator {
+                    #expect(
+                        report.worstInDoubt == PlanPreview.endless,
+                        "the report does not warn of this wait\n\(runbook.text)\(scenario)\n\(history.result.text)"
+                    )
+                    continue
+                }
                 for item in report.items {
                     guard let isViolated = history.violates(item.property) else {
                         continue
@@ -83,6 +92,13 @@ private struct History {
     let result: SimulationResult
 
     private var events: [SimulationResult.Moment.What] { self.result.moments.map(\.what) }
+
+    var waitsForOperator: Bool {
+        guard case .unfinished(let waits) = self.result.ending else {
+            return false
+        }
+        return waits.contains { $0.hasPrefix("an operator to settle") }
+    }
 
     /// Returns `nil` for a property that a single history cannot decide.
     func violates(_ property: Property) -> Bool? {
