@@ -28,7 +28,7 @@
 # make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
 #                      shell, and crashes a simulated engine at every relevant point of 14 runbooks; resumes where it was stopped.
 #                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons.
-#                      SELFHEAL=FILE injects the faults into that binary instead of the debug build
+#                      SELFHEAL=FILE injects the faults into that binary, except the crashes after each record, which need the debug build
 # make fuzz            fuzzes the JMX decoder, and then the parser, the checker and CEL, with libFuzzer for ten minutes each; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
 .PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-release test-package image bench-jobs bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
@@ -183,7 +183,8 @@ torture: packages-test
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CronCalendarTests\.'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^SchemaTests\.MutationTests'
 	SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 $(SWIFT) test --skip-build --disable-xctest --filter '^EngineSimulationTests\.'
-	scripts/torture 200 --hosts 20 --records both --folder .build/torture --binary '$(or $(PROGRAM),$(abspath $(DEBUG)))'
+	scripts/torture 0 --records both --folder .build/torture-records
+	scripts/torture 200 --hosts 20 --folder .build/torture --binary '$(or $(PROGRAM),$(abspath $(DEBUG)))'
 	scripts/ha-lab story all
 	scripts/ha-lab histories 300 --jobs 3 --folder .build/torture-ha
 
