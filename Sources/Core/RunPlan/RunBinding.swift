@@ -20,6 +20,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package enum RuleVersion: Int, Hashable, Sendable, Codable {
         /// A success needs an observation, and damaged data is unknown.
         case second = 2
+        /// A retry skips one unbroken prefix, and a rollback runs cleanups and undos in one order.
+        case third = 3
     }
 
     package var run: RunID
@@ -61,12 +63,17 @@ package struct RunBinding: Hashable, Sendable, Codable {
         self.requestedBy = requestedBy
         self.requesterMayApprove = requesterMayApprove
         self.digestVersion = .structured
-        self.ruleVersion = .second
+        self.ruleVersion = .third
     }
 
     /// Whether version 0.1.0 started the run, which then keeps the decisions of that version.
     package var followsFirstRules: Bool {
         self.ruleVersion == nil
+    }
+
+    /// Whether version 0.3.0 or a later one started the run.
+    package var followsThirdRules: Bool {
+        (self.ruleVersion?.rawValue ?? 1) >= RuleVersion.third.rawValue
     }
 
     /// `sha256:…` of the canonical JSON.
