@@ -15,11 +15,11 @@ import Testing
         case backup
     }
 
-    @Test(arguments: Origin.allCases)
-    func `the daemon continues where the release stopped`(origin: Origin) async throws {
+    @Test(arguments: Origin.allCases, [ReleasedStore.Release.second, .third])
+    func `the daemon continues where the release stopped`(origin: Origin, release: ReleasedStore.Release) async throws {
         let fixture = try await ReleasedStore(
             origin == .postgres ? "postgres_daemon" : "sqlite_daemon",
-            of: .second,
+            of: release,
             setsClockBack: true
         )
         let reported = "\(fixture.directory)/reported"
@@ -70,6 +70,16 @@ import Testing
         )
         defer { daemon.signal(SIGKILL) }
         try await daemon.writes("run_resumed")
+        if release == .third {
+            let holds = try JSON(parsing: await selfheal("maintenance", "list", "--format", "json"))
+            #expect(try fixture.reported("holds.json").differences(in: holds, at: "holds") == [])
+            let status = try await fixture.start(["status", "--format", "json"] + options).end()
+            // These are the failed run and the two nodes. The first problem is about a channel that works again.
+            for index in 1...3 {
+                let problem = try #require(fixture.reported("status.json")["problems"]?[index]?["id"]?.stringValue)
+                #expect(status.output.contains(problem), "\(status)")
+            }
+        }
         _ = try await fixture.start(["unfreeze"] + options, environment: environment).end()
         environment["SELFHEAL_TOKEN"] = try fixture.reportedText("token").trimmingCharacters(in: .newlines)
         let vote = try await fixture.start(
@@ -102,11 +112,11 @@ import Testing
         let url = "http://\(fixture.listen)/api/v1/openapi.json"
         let words = ["-fsS", "--noproxy", "*", "--retry", "100", "--retry-delay", "1", "--retry-all-errors", url]
         let current = try JSON(parsing: try await Running(words, program: "/usr/bin/curl").end().output)
-        let released = try JSON(parsing: String(contentsOfFile: "\(fixture.fixtures)/openapi.json", encoding: .utf8))
-        for part in ["paths", "components"] {
-            #expect(
-                try #require(released[part]).differences(in: current[part], at: part, allowsNewElements: true) == []
-            )
+        for release in [ReleasedStore.Release.second, .third] {
+            let old = try JSON(parsing: String(contentsOfFile: "\(release.fixtures)/openapi.json", encoding: .utf8))
+            for part in ["paths", "components"] {
+                #expect(try #require(old[part]).differences(in: current[part], at: part, allowsNewElements: true) == [])
+            }
         }
     }
 }

@@ -17,6 +17,7 @@ final class ReleasedStore: Sendable {
     enum Release: String, CaseIterable {
         case first = "16be4cd"
         case second = "0e9e6711"
+        case third = "5a0b4fb5"
 
         var fixtures: String { "\(Selfheal.repository)/Tests/CompatibilityTests/Fixtures/\(self.rawValue)" }
     }
@@ -34,6 +35,10 @@ final class ReleasedStore: Sendable {
             "corrected", "cascade_failure", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
             "zookeeper_member_lost", "zookeeper_quorum_loss",
         ]).map { ($0, .second) }
+        + [
+            "gates", "triggered", "paused", "failed", "retried", "retry_question", "rolled_back", "mid_rollback",
+            "rolling_restart_zookeeper",
+        ].map { ($0, .third) }
 
     private static let ofBoth = [
         "finished", "gates", "half_approved", "mid_command", "in_doubt", "alerts_and_locks", "triggered",
@@ -72,7 +77,7 @@ final class ReleasedStore: Sendable {
         try? FileManager.default.removeItem(atPath: self.directory)
     }
 
-    /// The id of the store's only run.
+    /// The id of the store's newest run.
     var run: String {
         get throws { try #require(self.reported("runs.json")[0]?["run"]?.stringValue) }
     }

@@ -61,6 +61,7 @@ import Testing
 
     @Test(arguments: [
         ("half_approved", ReleasedStore.Release.first), ("stale_vote", .first), ("half_approved", .second),
+        ("half_approved", .third),
     ])
     func `a half-approved run finishes with the second vote only`(
         name: String,
@@ -126,6 +127,21 @@ import Testing
         #expect(newest.output.contains("broker=kafka2"))
         // The daemon recognizes its own stored runs by this requester, and their first gate by its step name.
         #expect(newest.output.contains("by selfheal serve"))
+    }
+
+    /// The rollback keeps the order of its release, in which all cleanups precede the undos.
+    @Test(arguments: [
+        ("paused", ["resume"], 0, "announce"), ("mid_rollback", ["resume"], 1, "unsilence, start"),
+        ("failed", ["retry", "--yes"], 0, "install, announce"),
+        ("retry_question", ["resume"], 0, "fetch 2, install, announce"),
+        ("retry_question", ["resume", "--skip"], 0, "install, announce"),
+    ])
+    func `an operator continues a run`(name: String, words: [String], status: Int, sent: String) async throws {
+        let store = try await ReleasedStore(name, of: .third)
+        let outcome = try await store.start(words + [store.run]).end()
+        #expect(outcome.status == status, "\(outcome)")
+        #expect(store.ledger.split(separator: "\n").joined(separator: ", ") == sent)
+        try await store.selfheal("replay", store.run)
     }
 
     @Test func `settings keep the keys that the release used`() async throws {
