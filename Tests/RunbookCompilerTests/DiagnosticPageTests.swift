@@ -46,6 +46,8 @@ import Testing
         467: "set: { ❶seen❶: seen",
         468: "❶if_timed_out❶",
         469: "tasks.❶all❶",
+        470: "❶if_failed❶",
+        471: "❶if_failed❶",
     ]
 
     static let codes: [Diagnostic.Code] = {

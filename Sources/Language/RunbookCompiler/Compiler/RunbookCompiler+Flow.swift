@@ -109,7 +109,7 @@ extension RunbookCompiler {
         }
     }
 
-    private func acts(_ state: PlanState) -> Bool {
+    func acts(_ state: PlanState) -> Bool {
         if let cleanup = state.cleanup, self.regions[cleanup.index].states.contains(where: self.acts) {
             return true
         }

@@ -89,6 +89,8 @@ extension RunbookCompiler {
             self.scopeAfterSteps = scope.types
         }
         self.checkFlow(&states, steps, graph)
+        // This comes second, so that a step which only such a route reaches is not reported as unreachable.
+        self.removeDefaultsAroundGates(&states, steps, &graph, role: role)
         (list.states, list.graph) = (states, graph)
         self.lists[id] = list
         self.hasUnknownJumpTarget = hadLostJump

@@ -97,7 +97,7 @@ struct LintRules {
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
         found += more + TrustRules.check(regions, rest.after(more))
-        return found
+        return found + UndoRules.check(self, lists: self.lists)
     }
 
     /// Returns the warnings that are valid despite the errors, skipping steps that have an error themselves.

@@ -98,7 +98,7 @@ struct StepLayout {
         }
         if let inherited = around.ifFailed, written.inheritsFailureRoute {
             step.own.routes.insert(
-                RouteSyntax(outcome: .failed, key: inherited.key, step: inherited.destination),
+                RouteSyntax(outcome: .failed, key: inherited.key, step: inherited.destination, isInherited: true),
                 at: 0
             )
         }
@@ -110,6 +110,7 @@ struct StepLayout {
             choice.ifUnknown =
                 written.ifUnknown.map { self.destination(of: $0, continuingAt: $0.steps.isEmpty ? following : nil) }
                 ?? around.ifUnknown ?? self.escalate(at: verb.span)
+            choice.inheritsIfUnknown = written.ifUnknown == nil && around.ifUnknown != nil
             step.verb = Spanned(.choose(choice), at: verb.span)
         }
         self.placed.append((step, following))

@@ -313,6 +313,8 @@ package struct RouteSyntax: Sendable {
     package var outcome: Outcome
     package var key: SourceSpan
     package var step: Spanned<String>
+    /// Whether it is the default of a group or of the runbook.
+    package var isInherited = false
 
     /// Whether the author named the step; any other destination has the position of the key.
     package var isJump: Bool { self.step.span != self.key }

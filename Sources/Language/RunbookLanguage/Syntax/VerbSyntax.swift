@@ -157,6 +157,8 @@ package struct ChooseSyntax: Sendable {
     /// `nil` for `choose`.
     package var form: ChooseAction.Form?
     package var branches: [Branch]
+    /// Whether `ifUnknown` is the default of a group or of the runbook.
+    package var inheritsIfUnknown = false
     package var otherwise: Spanned<String>?
     package var ifUnknown: Spanned<String>?
     package var span: SourceSpan
