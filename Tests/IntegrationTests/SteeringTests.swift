@@ -151,6 +151,29 @@ struct SteeringTests {
         #expect(late.status == 1 && late.complaint.contains("has ended"), "\(late)")
     }
 
+    @Test(arguments: [false, true])
+    func `a cancel with an undo stops a run that cannot be rolled back`(hasFailed: Bool) async throws {
+        let site = try Site()
+        let steps = ["a", "b", "c", "z"].map { "  - { id: \($0), \(site.command($0)) }\n" }
+        let lists = steps[0] + (hasFailed ? "on_failure:\n" : "") + steps[1] + steps[2] + "finally:\n" + steps[3]
+        _ = try Selfheal.write("runbook: work\nsteps:\n\(lists)", "work.yaml", in: site.project.directory)
+        for file in hasFailed ? ["a.fail", "b.wait"] : ["b.wait"] {
+            try site.set(file, true)
+        }
+        let run = try Running(site.project.arguments(["run", "work.yaml"]))
+        defer { run.signal(SIGKILL) }
+        try await waitUntil("the second command") { site.ledger == "a b" }
+        let id = try Site.id(in: run.complaint)
+        let answer = try await site.project.run("cancel", id, "--undo")
+        #expect(answer.output.contains(hasFailed ? "is paused" : "cancelled without a rollback"), "\(answer)")
+        try site.set("b.wait", false)
+        if hasFailed {
+            try await run.says("b succeeded")
+            #expect(try await site.project.run("cancel", id).status == 0)
+        }
+        #expect(try await run.end().status != 0 && site.ledger == "a b z")
+    }
+
     @Test func `a retry shows its plan, needs a confirmation, and happens once`() async throws {
         let site = try Site()
         let id = try await site.failAtB()

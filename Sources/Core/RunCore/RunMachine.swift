@@ -224,7 +224,8 @@ package struct RunMachine: Hashable, Sendable {
                 self.continueSteps(after: ending)
             }
         }
-        guard !runbook.isCancelled else {
+        let isThird = self.binding.followsThirdRules
+        guard !runbook.isCancelled || isThird && self.context.isRollingBack && !undoing else {
             self.context.note(.ignored(.notWaitedFor("the run is already being cancelled")))
             return
         }
@@ -232,12 +233,12 @@ package struct RunMachine: Hashable, Sendable {
             self.context.note(.ignored(.notWaitedFor("the run is finishing: only 'finally' is left")))
             return
         }
-        self.context.isRollingBack = undoing && runbook.isInMain
+        self.context.isRollingBack = undoing && (runbook.isInMain || isThird && runbook.isUndoing)
 
         var reason =
             "cancelled \(self.context.isRollingBack ? "with an undo " : "")by \(person)"
             + (because.isEmpty ? "" : ": \(because)")
-        if runbook.isFailing {
+        if runbook.isFailing || runbook.isCancelled {
             reason = "\(self.context.reason); \(reason)"
         }
         self.context.isCancelling = true
@@ -312,15 +313,50 @@ extension RunMachine {
         self.context.pause?.value.report(.repeated, self.context)
     }
 
-    /// The reason that the run cannot be cancelled with an undo, or `nil`.
-    package var obstacleToUndo: String? {
+    /// The way in which a cancel with an undo stops a run.
+    package enum UndoResponse: Hashable, Sendable {
+        case rollBack
+        /// The run cannot be rolled back.
+        case cancel(because: String)
+        /// The run cannot be rolled back, and a cancel would leave its work half done.
+        case pause(because: String)
+        /// No step is left that a cancel could stop.
+        case refuse(because: String)
+    }
+
+    package var undoResponse: UndoResponse {
         guard case .running(let runbook) = self.stage else {
-            return self.outcome.map { "it has ended as \($0.rawValue)" } ?? "it has not started"
+            return self.outcome.map { .refuse(because: "it has ended as \($0.rawValue)") }
+                ?? .cancel(because: "it has not started")
         }
-        guard runbook.isInMain, !runbook.isCancelled else {
-            return "it is already ending"
+        guard !runbook.isFinalizing else {
+            return .refuse(because: "it is already ending, and only 'finally' is left")
         }
-        return self.context.plan.states.contains { $0.state.undo != nil } ? nil : "no step of its runbook has an 'undo'"
+        guard !runbook.isCancelled, !self.context.isRollingBack else {
+            let rollback = self.context.isRollingBack ? "with" : "without"
+            return .refuse(because: "it is already ending, after a cancel \(rollback) an undo")
+        }
+        guard runbook.isInMain || runbook.isUndoing && self.binding.followsThirdRules else {
+            return .pause(because: "it has already failed, and a cancel would interrupt its 'on_failure'")
+        }
+        let plan = self.context.plan
+        guard !plan.states.contains(where: { $0.state.undo != nil }) else {
+            return .rollBack
+        }
+        let reason = "no step of its runbook has an 'undo'"
+        let down = self.nodesDownAfterCancel
+        return down.isEmpty
+            ? .cancel(because: reason)
+            : .pause(because: "\(reason), and a cancel could leave \(down.abbreviatedList) stopped")
+    }
+
+    /// The nodes that the run has stopped or is stopping, unless a cleanup or `finally` may start them.
+    private var nodesDownAfterCancel: [NodeName] {
+        let plan = self.context.plan
+        let mayStart = plan.regions.filter { $0.role == .finally || $0.role == .cleanup }.flatMap(\.states).contains {
+            plan.holds(in: $0) { $0.action.effect == .starts || $0.action.effect == .restarts }
+        }
+        return mayStart ? [] : Set(self.context.stopped.all.filter { $0.effect != .fences }.map(\.node)).sorted()
     }
 
     /// The completed steps that an undo would reverse, the latest first.

@@ -32,6 +32,10 @@ package enum ControlResult: Hashable, Sendable {
     case continued(RunID, waitingFor: String?)
     /// The run is being cancelled, and then these steps are undone.
     case undoing(RunID, steps: [String])
+    /// The run cannot be rolled back, and is being cancelled.
+    case cancellingWithoutUndo(RunID, obstacle: String)
+    /// The run can be neither rolled back nor safely cancelled, and is paused.
+    case pausedWithoutUndo(RunID, obstacle: String)
     /// A caller on the engine's machine also gets the order that starts the retry.
     case retry(RetryPreview, order: ManualRunOrder?)
     case explanation(String)
@@ -84,6 +88,11 @@ package enum ControlResult: Hashable, Sendable {
         case .undoing(let run, let steps):
             "run \(run) is being cancelled and rolled back"
                 + Self.list(steps, under: "These completed steps are undone, in this order:")
+        case .cancellingWithoutUndo(let run, let obstacle):
+            "run \(run) is being cancelled without a rollback: \(obstacle). Its cleanups and 'finally' still run."
+        case .pausedWithoutUndo(let run, let obstacle):
+            "run \(run) is paused, because it cannot be rolled back: \(obstacle). Running commands run to their end.\n"
+                + "To cancel it anyway: selfheal cancel \(run)\nTo continue: selfheal resume \(run)"
         case .retry(let preview, _): preview.lines.joined(separator: "\n")
         case .explanation(let text), .maintenance(let text): text
         case .holds(let holds):

@@ -76,8 +76,13 @@ extension Console {
         let (run, reason) = (visit[path: "run"], visit.form["reason"] ?? "")
         let request: OperatorRequest =
             visit.form["undo"] == nil ? .cancel(run: run, because: reason) : .undo(run: run, because: reason)
-        _ = try await self.control.perform(request, as: visit.principal)
-        return visit.redirect(to: "runs/\(request.run.percentEncoded)?done=cancelled")
+        let done =
+            switch try await self.control.perform(request, as: visit.principal) {
+            case .cancellingWithoutUndo: "cancelled_without_undo"
+            case .pausedWithoutUndo: "paused_without_undo"
+            default: "cancelled"
+            }
+        return visit.redirect(to: "runs/\(request.run.percentEncoded)?done=\(done)")
     }
 
     func settle(_ visit: Visit) async throws -> HTTPAnswer {

@@ -16,6 +16,8 @@ struct Visit: Sendable {
         "answered": "Your answer is recorded.",
         "acknowledged": "The remaining pages are cancelled.",
         "cancelled": "The run is being cancelled.", "settled": "The command is settled.",
+        "cancelled_without_undo": "The run cannot be rolled back, and is being cancelled without an undo.",
+        "paused_without_undo": "The run cannot be rolled back. It is paused, because a cancel would be unsafe now.",
     ]
 
     let request: HTTPRequest

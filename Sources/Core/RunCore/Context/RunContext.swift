@@ -36,6 +36,12 @@ struct RunContext: Hashable, Sendable {
     var undoable: [UndoEntry] = []
     /// Whether an operator has cancelled the run with an undo.
     var isRollingBack = false
+    /// The causes for the list being handled.
+    var rollbackCauses: RollbackCauses = []
+    /// Set by a list that starts an undo, for the runbook that must complete the rollback.
+    var hasBegunRollback = false
+    /// The last ``UndoEntry/position``.
+    var lastUndoPosition = 0
     /// Whether an operator has cancelled the run, which then no longer pauses before each command.
     var wasCancelled = false
     /// The steps whose cleanup did not succeed.

@@ -63,7 +63,7 @@ struct CallMachine: Hashable, Sendable {
     }
 
     mutating func stop(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
-        guard !self.isStopping, context.isCancelling || !self.isFailing else {
+        guard !self.isStopping || context.stopsRollback, context.isCancelling || !self.isFailing else {
             return nil
         }
         self.takeReason(context)

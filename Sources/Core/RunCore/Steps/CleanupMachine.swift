@@ -13,6 +13,8 @@ import RunVocabulary
 ///
 /// Nothing stops it, and a cleanup that does not succeed skips no other. It waits while a command of its list is in
 /// doubt, because that command may still be running, or may itself need a cleanup.
+///
+/// If the list's ending leads to a rollback, the later steps of the list are undone before each cleanup.
 struct CleanupMachine: Hashable, Sendable {
     private struct Current: Hashable, Sendable {
         let entry: UndoEntry
@@ -26,6 +28,9 @@ struct CleanupMachine: Hashable, Sendable {
     /// The steps to clean up after, with the next one last.
     private var waiting: [UndoEntry] = []
     private var current: Current?
+    /// The undos that precede the next cleanup.
+    private var undoing: UndoMachine?
+    private var hasUndone = false
     /// The list's ending, or `nil` while its steps are running.
     private var ending: SequenceMachine.Ending?
 
@@ -39,14 +44,17 @@ struct CleanupMachine: Hashable, Sendable {
     }
 
     var wakeAt: Instant? {
-        self.current?.sequence.wakeAt
+        self.current?.sequence.wakeAt ?? self.undoing?.wakeAt
     }
 
     func visit(_ body: (StepMachine) -> Void) {
         self.current?.sequence.visit(body)
+        self.undoing?.visit(body)
     }
 
-    mutating func add(_ entry: UndoEntry) {
+    mutating func add(_ entry: UndoEntry, _ context: RunContext) {
+        var entry = entry
+        entry.position = context.lastUndoPosition
         self.waiting.append(entry)
     }
 
@@ -57,6 +65,9 @@ struct CleanupMachine: Hashable, Sendable {
     }
 
     mutating func make(_ move: RunbookMachine.Move, _ context: inout RunContext) -> SequenceMachine.Ending? {
+        guard self.undoing == nil else {
+            return self.advanceUndoing(move, &context) ? self.beginNext(&context) : nil
+        }
         guard var current = self.current else {
             if case .handle(.settled(let key, let settlement, _)) = move {
                 self.settle(key, settlement, &context)
@@ -71,11 +82,15 @@ struct CleanupMachine: Hashable, Sendable {
     }
 
     private mutating func beginNext(_ context: inout RunContext) -> SequenceMachine.Ending? {
-        while !self.waiting.isEmpty {
+        while let entry = self.waiting.last {
             guard !self.waitsForDoubts(&context) else {
                 return nil
             }
-            let entry = self.waiting.removeLast()
+            self.undoing = self.takeUndos(after: entry, &context)
+            guard self.undoing == nil || self.advanceUndoing(.enter, &context) else {
+                return nil
+            }
+            self.waiting.removeLast()
             guard entry.hasHappened else {
                 continue
             }
@@ -126,10 +141,52 @@ struct CleanupMachine: Hashable, Sendable {
         }
     }
 
+    // MARK: Undos
+
+    /// Passes an operator's cancel to the running undo; the cleanups still run.
+    mutating func stopUndoing(_ context: inout RunContext) -> SequenceMachine.Ending? {
+        self.undoing != nil && context.stopsRollback ? self.make(.cancel, &context) : nil
+    }
+
+    private func isLater(_ undo: UndoEntry, than cleanup: UndoEntry) -> Bool {
+        undo.position > cleanup.position && undo.key.text.hasPrefix(self.prefix)
+    }
+
+    private mutating func takeUndos(after cleanup: UndoEntry, _ context: inout RunContext) -> UndoMachine? {
+        guard let ending = self.ending, context.rollbackCauses.includes(ending) else {
+            return nil
+        }
+        let later = context.undoable.filter { self.isLater($0, than: cleanup) }
+        guard let next = later.last, next.stopCause == nil else {
+            return nil
+        }
+        context.undoable.removeAll { self.isLater($0, than: cleanup) }
+        (context.hasBegunRollback, self.hasUndone) = (true, true)
+        return UndoMachine(later)
+    }
+
+    /// Moves the undos, and returns whether they are over.
+    private mutating func advanceUndoing(_ move: RunbookMachine.Move, _ context: inout RunContext) -> Bool {
+        let failure = (context.failedStep, context.reason)
+        defer { (context.failedStep, context.reason) = failure }
+        guard let ending = self.undoing?.make(move, &context) else {
+            return false
+        }
+        self.undoing = nil
+        context.removeUndoEntries(under: "undo/\(self.prefix)")
+        if case .stopped(let stop) = ending, !stop.left.isEmpty {
+            // The runbook's own rollback stops at the same entry, and reports it.
+            context.undoable += stop.left
+            context.undoable[context.undoable.count - 1].stopCause = stop.cause
+        }
+        return true
+    }
+
     // MARK: Doubts
 
     private func isOwn(_ doubt: RunMachine.Doubt) -> Bool {
         doubt.step.text.trimmingPrefix(StepKey.cleanupPrefix).hasPrefix(self.prefix)
+            || self.hasUndone && doubt.step.text.hasPrefix("undo/\(self.prefix)")
     }
 
     private func waitsForDoubts(_ context: inout RunContext) -> Bool {
@@ -158,10 +215,15 @@ struct CleanupMachine: Hashable, Sendable {
                 "\(settlement.by) confirmed that the command \(settlement.happened ? "happened" : "did not happen"): "
                 + settlement.because
             context.note(.targetEnded(key, doubt.target, settlement.happened ? .succeeded : .failed, reason: reason))
-            if settlement.happened, let index = self.waiting.firstIndex(where: { $0.key == key.firstAttempt }) {
-                self.waiting[index].hasHappened = true
-                if let target = doubt.target, !self.waiting[index].targets.contains(target) {
-                    self.waiting[index].targets.append(target)
+            if let index = self.waiting.firstIndex(where: { $0.key == key.firstAttempt }) {
+                self.waiting[index].settle(on: doubt.target, happened: settlement.happened)
+            }
+            if context.binding.followsThirdRules,
+                let index = context.undoable.firstIndex(where: { $0.key == key.firstAttempt })
+            {
+                context.undoable[index].settle(on: doubt.target, happened: settlement.happened)
+                if !context.undoable[index].hasHappened, context.undoable[index].doubts.isEmpty {
+                    context.undoable.remove(at: index)
                 }
             }
         }
@@ -179,7 +241,12 @@ extension CleanupMachine {
     ) {
         for entry in self.waiting {
             entry.mix(into: &fingerprint, view, live: live)
+            if view.undoes {
+                fingerprint.mix(UInt64(context.undoable.count { self.isLater($0, than: entry) }))
+            }
         }
+        fingerprint.mix(self.hasUndone)
+        self.undoing?.mix(into: &fingerprint, view, context)
         fingerprint.mix(UInt64(self.waiting.count))
         switch self.ending {
         case nil: fingerprint.mix(0)

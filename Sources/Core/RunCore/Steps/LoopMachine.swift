@@ -115,6 +115,7 @@ struct LoopMachine: Hashable, Sendable {
     ) {
         var position = 0
         while position < self.running.count {
+            context.rollbackCauses.decide(by: step.isStopping ? nil : self.finish)
             let refusals = context.guardRailRefusals
             let ending = body(&self.running[position].sequence, &context)
             if context.guardRailRefusals != refusals {

@@ -99,6 +99,7 @@ struct ParallelMachine: Hashable, Sendable {
     ) {
         var position = 0
         while position < self.running.count {
+            context.rollbackCauses.decide(by: self.isStopping ? nil : self.finish)
             if let ending = self.running[position].sequence.make(move, &context) {
                 self.end(self.running.remove(at: position).index, ending, action)
             } else {

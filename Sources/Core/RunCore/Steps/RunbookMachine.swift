@@ -14,6 +14,7 @@ import RunVocabulary
 ///
 /// *Undoing* is skipped unless `on_failure` has `undo: true`. A cancel with an undo passes through it, and not through
 /// `on_failure`. `finally` runs at every end and cannot be stopped. A caller never undoes these cleanup actions.
+/// The undos that must precede a cleanup have already run in *main* (``RollbackCauses``).
 /// *Reporting* is skipped without `report_to`. It comes last, so that it sends the final outcome.
 struct RunbookMachine: Hashable, Sendable {
     enum Move: Hashable, Sendable {
@@ -63,6 +64,8 @@ struct RunbookMachine: Hashable, Sendable {
     private var failure: [String] = []
     private(set) var isCancelled = false
     private var isDeadlineEnforced = false
+    /// Whether one of its lists has started an undo, after which only an operator can prevent the rest of the rollback.
+    private var hasBegunRollback = false
 
     init(_ regions: RunbookRegions, prefix: String = "", frame: Frame? = nil, startedAt: Instant) {
         self.regions = regions
@@ -114,10 +117,18 @@ struct RunbookMachine: Hashable, Sendable {
     ///
     /// `reason` is `nil` if an outer machine has already recorded one.
     mutating func cancel(because reason: String?, _ context: inout RunContext) -> Ending? {
-        guard !self.isCancelled, !self.isFinalizing else {
+        guard !self.isCancelled || context.stopsRollback, !self.isFinalizing else {
             return nil
         }
-        self.isCancelled = true
+        if self.isUndoing, context.isCancelling, context.isRollingBack, context.binding.followsThirdRules {
+            // The rollback that the operator asks for is running, so only `on_failure` is cancelled.
+            if let reason, self.verdict != .cancelled {
+                self.failure[1] = reason
+            }
+            self.verdict = .cancelled
+            return nil
+        }
+        self.markStopped(byOperator: context.isCancelling)
         if let reason {
             self.announceStop(reason, &context)
         }
@@ -129,7 +140,7 @@ struct RunbookMachine: Hashable, Sendable {
         guard !self.isCancelled, !self.isFinalizing else {
             return
         }
-        self.isCancelled = true
+        self.markStopped(byOperator: false)
         switch self.stage {
         case .main(var sequence):
             self.stage = .ready
@@ -147,7 +158,20 @@ struct RunbookMachine: Hashable, Sendable {
         }
     }
 
+    private mutating func markStopped(byOperator: Bool) {
+        if self.hasBegunRollback, !byOperator {
+            // The caller's stop then acts like the runbook's own deadline, which is followed by the rollback.
+            self.isDeadlineEnforced = true
+        } else {
+            self.isCancelled = true
+        }
+    }
+
     // MARK: Queries
+
+    var isUndoing: Bool {
+        if case .undoing = self.stage { true } else { false }
+    }
 
     /// Whether only `finally` is left.
     var isFinalizing: Bool {
@@ -185,11 +209,15 @@ struct RunbookMachine: Hashable, Sendable {
     // MARK: Stages
 
     private mutating func make(_ move: Move, _ context: inout RunContext) -> Ending? {
-        let outer = self.outer
+        let (outer, causes) = (self.outer, context.rollbackCauses)
+        context.rollbackCauses = self.rollbackCauses(context)
+        defer { context.rollbackCauses = causes }
         switch self.stage {
         case .main(var sequence):
             self.stage = .ready
+            self.swapRollbackFlags(&context)
             let ending = context.within(outer) { sequence.value.make(move, &$0) }
+            self.swapRollbackFlags(&context)
             self.stage = .main(sequence)
             return ending.flatMap { self.endMain($0, sequence.value.finalScope, &context) }
         case .undoing(var undo):
@@ -219,6 +247,28 @@ struct RunbookMachine: Hashable, Sendable {
         }
     }
 
+    /// Returns the causes for its current list, given those of its call in `context`.
+    private func rollbackCauses(_ context: RunContext) -> RollbackCauses {
+        guard self.isInMain, context.binding.followsThirdRules else {
+            return []
+        }
+        let ofCall = context.rollbackCauses
+        if self.isCancelled {
+            return context.isRollingBack ? .all : ofCall
+        }
+        if self.regions.undoes {
+            return self.hasBegunRollback ? .all : ofCall.union([.failure, .stop])
+        }
+        return !ofCall.isEmpty && self.regions.mayRecover(in: context.plan) ? .escalation : ofCall
+    }
+
+    /// Makes the innermost runbook with `undo: true` the one that learns of a begun rollback.
+    private mutating func swapRollbackFlags(_ context: inout RunContext) {
+        if self.regions.undoes {
+            swap(&self.hasBegunRollback, &context.hasBegunRollback)
+        }
+    }
+
     private mutating func endMain(
         _ ending: SequenceMachine.Ending,
         _ scope: Scope,
@@ -226,7 +276,16 @@ struct RunbookMachine: Hashable, Sendable {
     ) -> Ending? {
         // The cleanup lists can see the main list's results.
         self.outer.takeOver(scope)
+        // The list may have reached its end before the cancel, which then arrived during its cleanups.
+        let isUndoRequested = self.isCancelled && context.isRollingBack && context.binding.followsThirdRules
         switch ending {
+        case .completed where isUndoRequested, .finished where isUndoRequested:
+            self.verdict = .cancelled
+            return self.endCancelled(&context)
+        case .finished(let finish) where self.hasBegunRollback && !self.isCancelled:
+            self.verdict = finish.outcome == .escalated ? .escalated : .failed
+            context.reason = finish.outcome.isEarly && !finish.reason.isEmpty ? finish.reason : context.reason
+            return self.enterUndoing(&context)
         case .completed:
             self.verdict = .succeeded
             // A successful run does not report the reason of an earlier handled failure.
@@ -278,19 +337,19 @@ struct RunbookMachine: Hashable, Sendable {
             self.restoreReason(&context)
         }
         context.removeUndoEntries(under: "undo/\(self.prefix)")
-        if case .stopped(let reason) = ending, !self.prefix.isEmpty {
+        if case .stopped(let stop) = ending, !self.prefix.isEmpty {
             let call = StepKey(String(self.prefix.dropLast()))
-            context.undoable.append(UndoEntry(halfUndone: call, self.regions.main, because: reason))
+            context.addUndo(UndoEntry(halfUndone: call, self.regions.main, because: stop.reason))
         }
         let isFailure = self.verdict != .cancelled
         switch ending {
         case .completed: return isFailure ? self.enterOnFailure(&context) : self.enterFinally(&context)
-        case .stopped(let reason) where self.isCancelled:
-            context.reason += "; \(reason)"
+        case .stopped(let stop) where self.isCancelled:
+            context.reason += "; \(stop.reason)"
             self.verdict = .cancelled
             return self.enterFinally(&context)
-        case .stopped(let reason):
-            context.reason += "; \(reason)"
+        case .stopped(let stop):
+            context.reason += "; \(stop.reason)"
             // A partial undo needs an operator.
             self.verdict = .escalated
             return self.enterOnFailure(&context)
@@ -457,6 +516,7 @@ extension RunbookMachine {
         fingerprint.mix(self.isInDoubt)
         fingerprint.mix(self.isCancelled)
         fingerprint.mix(self.isDeadlineEnforced)
+        fingerprint.mix(self.hasBegunRollback)
         if view.readsReason {
             for text in self.failure {
                 fingerprint.mix(text)

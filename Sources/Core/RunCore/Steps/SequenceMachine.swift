@@ -106,10 +106,10 @@ struct SequenceMachine: Hashable, Sendable {
 
     mutating func cancel(_ context: inout RunContext) -> Ending? {
         self.isCancelling = true
-        guard !self.isCleaning else {
-            return nil
-        }
         return self.inScope(&context) { machine, context in
+            guard !machine.isCleaning else {
+                return machine.cleanup?.value.stopUndoing(&context)
+            }
             guard let completion = machine.step?.stop(as: .cancelled, reason: "cancelled", &context) else {
                 return machine.leave(machine.step == nil ? .cancelled : nil, &context)
             }
@@ -126,7 +126,7 @@ struct SequenceMachine: Hashable, Sendable {
         self.cleanup?.value.visit(body)
     }
 
-    /// Whether only cleanups are left, which nothing stops.
+    /// Whether only cleanups are left, with the undos between them.
     private var isCleaning: Bool {
         self.cleanup?.value.hasBegun ?? false
     }
@@ -243,7 +243,7 @@ struct SequenceMachine: Hashable, Sendable {
                 // The step's own undo replaces the undos of its nested steps.
                 context.removeUndoEntries(under: "\(key)/")
             }
-            context.undoable.append(entry)
+            context.addUndo(entry)
         }
         if let region = step.state.cleanup,
             let entry = UndoEntry(done, of: key, region, scopes: Array(context.scopes.suffix(1)))
@@ -251,7 +251,7 @@ struct SequenceMachine: Hashable, Sendable {
             let role = context.plan[self.region].role
             var cleanup =
                 self.cleanup?.value ?? CleanupMachine(of: self.prefix, failsList: role == .loop || role == .branch)
-            cleanup.add(entry)
+            cleanup.add(entry, context)
             self.cleanup = CopyOnWriteBox(cleanup)
         }
     }

@@ -16,6 +16,8 @@ extension StepMachine {
 
     /// Passes an input to the nested machine, and returns `nil` if it has not finished.
     mutating func moveNested(_ move: NestedMove, _ context: inout RunContext) -> StepCompletion? {
+        let around = self.enterNestedLists(&context)
+        defer { context.rollbackCauses = around }
         // Release the phase first, so that the machine is mutated in place. A wide command has a thousand lanes to
         // copy.
         switch self.phase {

@@ -71,6 +71,15 @@ struct StepMachine: Hashable, Sendable {
         self.enteredAt = enteredAt
     }
 
+    /// Sets the rollback causes of its nested lists, and returns the previous ones for the caller to restore.
+    func enterNestedLists(_ context: inout RunContext) -> RollbackCauses {
+        let around = context.rollbackCauses
+        if !around.isEmpty {
+            context.rollbackCauses = around.inside(self.planned, stoppingAs: self.stopping?.outcome, in: context.plan)
+        }
+        return around
+    }
+
     var state: StateID {
         self.planned.id
     }
@@ -336,6 +345,8 @@ struct StepMachine: Hashable, Sendable {
             }
             self.pause = length
         }
+        let around = self.enterNestedLists(&context)
+        defer { context.rollbackCauses = around }
         switch self.planned.state.action {
         case .probe(let action): return self.begin(action, &context)
         case .wait(let action): return self.begin(action, &context)

@@ -17,13 +17,17 @@ struct UndoEntry: Hashable, Sendable {
     /// Empty for an action without targets.
     var targets: [NodeName]
     /// The targets on which its outcome is in doubt.
-    let doubts: [String]
+    var doubts: [String]
     /// Whether it certainly ran on at least one target.
     var hasHappened: Bool
     /// For a call, the reason that its runbook could not undo everything.
     ///
     /// Earlier steps are then not undone.
     var obstacle: String?
+    /// The reason that the rollback has already stopped at this entry, which is then not attempted again.
+    var stopCause: String?
+    /// The number of an undo in the order of execution; a cleanup has that of the last undo before it.
+    var position = 0
 }
 
 /// Undoes completed actions one at a time, in reverse order.
@@ -39,7 +43,18 @@ struct UndoEntry: Hashable, Sendable {
 struct UndoMachine: Hashable, Sendable {
     enum Ending: Hashable, Sendable {
         case completed
-        case stopped(reason: String)
+        case stopped(Stop)
+    }
+
+    struct Stop: Hashable, Sendable {
+        let cause: String
+        /// The entries that were not undone, in execution order.
+        let left: [UndoEntry]
+
+        var reason: String {
+            let steps = self.left.reversed().map(\.key.text).joined(separator: ", ")
+            return "the undoing stopped: \(self.cause)\(steps.isEmpty ? "" : "; not undone: \(steps)")"
+        }
     }
 
     private struct Current: Hashable, Sendable {
@@ -90,6 +105,9 @@ struct UndoMachine: Hashable, Sendable {
 
     private mutating func beginNext(_ context: inout RunContext) -> Ending? {
         while let entry = self.waiting.popLast() {
+            if let cause = entry.stopCause {
+                return self.stopped(cause, before: entry)
+            }
             if let obstacle = entry.obstacle {
                 return self.stopped("\(entry.key) is half undone (\(obstacle))", before: entry)
             }
@@ -144,9 +162,7 @@ struct UndoMachine: Hashable, Sendable {
     }
 
     private func stopped(_ reason: String, before entry: UndoEntry? = nil) -> Ending {
-        let left = (self.waiting + (entry.map { [$0] } ?? [])).reversed().map(\.key.text)
-        let rest = left.isEmpty ? "" : "; not undone: \(left.joined(separator: ", "))"
-        return .stopped(reason: "the undoing stopped: \(reason)\(rest)")
+        .stopped(Stop(cause: reason, left: self.waiting + (entry.map { [$0] } ?? [])))
     }
 
     /// Runs `body` with the undone step's scopes, and with its affected nodes in `undone`, in reverse order.
@@ -155,15 +171,21 @@ struct UndoMachine: Hashable, Sendable {
         _ context: inout RunContext,
         _ body: (inout RunContext) -> Result
     ) -> Result {
-        let around = context.scopes
-        defer { context.scopes = around }
-        context.scopes = entry.scopes
+        let around = (context.scopes, context.rollbackCauses)
+        defer { (context.scopes, context.rollbackCauses) = around }
+        (context.scopes, context.rollbackCauses) = (entry.scopes, [])
         let nodes = entry.targets.reversed().map { NodeValue.value(of: $0, in: context) }
         return context.within(Scope(variables: ["undone": .list(nodes)]), body)
     }
 }
 
 extension RunContext {
+    mutating func addUndo(_ entry: UndoEntry) {
+        self.lastUndoPosition += 1
+        self.undoable.append(entry)
+        self.undoable[self.undoable.count - 1].position = self.lastUndoPosition
+    }
+
     /// Removes the undo entries of the steps whose keys have this prefix.
     mutating func removeUndoEntries(under prefix: @autoclosure () -> String) {
         if !self.undoable.isEmpty {
@@ -173,6 +195,15 @@ extension RunContext {
 }
 
 extension UndoEntry {
+    /// Applies an operator's finding about a target that was in doubt.
+    mutating func settle(on target: NodeName?, happened: Bool) {
+        self.doubts.removeAll { $0.hasPrefix("\(target?.text ?? "here"): ") }
+        self.hasHappened = self.hasHappened || happened
+        if happened, let target, !self.targets.contains(target) {
+            self.targets.append(target)
+        }
+    }
+
     init(halfUndone call: StepKey, _ region: RegionID, because reason: String) {
         self.init(key: call, region: region, scopes: [], targets: [], doubts: [], hasHappened: false, obstacle: reason)
     }
@@ -209,6 +240,9 @@ extension UndoEntry {
             fingerprint.mix(target.text)
         }
         fingerprint.mix(UInt64(self.targets.count) << 2 | (self.doubts.isEmpty ? 2 : 0) | (self.hasHappened ? 1 : 0))
+        if let cause = self.stopCause {
+            fingerprint.mix(view.readsReason ? cause : "stopped")
+        }
         for scope in self.scopes {
             scope.mix(into: &fingerprint, live: live ?? view.liveInCleanup)
         }

@@ -43,7 +43,7 @@ extension ControlService: ControlAPI {
     /// Adds to the promise of further commands that a freeze holds them back.
     private func mentioningFreeze(in result: ControlResult, of run: RunID) async -> ControlResult {
         switch result {
-        case .continued(_, nil), .undoing:
+        case .continued(_, nil), .undoing, .cancellingWithoutUndo:
             guard let homes = try? await self.store.clusters(ofRun: run.text).homes,
                 let freeze = try? await self.engine.freeze(of: homes)
             else {

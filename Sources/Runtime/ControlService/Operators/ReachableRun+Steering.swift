@@ -79,11 +79,22 @@ extension ReachableRun {
 
     func undo(by person: PersonName, because reason: String) async throws -> ControlResult {
         let machine = try await self.machine()
-        if let obstacle = machine.obstacleToUndo {
-            throw ControlFailure(.conflict, "run \(self.id) cannot be rolled back, and was not changed: \(obstacle)")
+        switch machine.undoResponse {
+        case .rollBack:
+            try await self.require { .undoRequested(by: person, because: reason, at: $0) }
+            return .undoing(self.id, steps: machine.stepsToUndo.map(\.text))
+        case .cancel(let obstacle):
+            try await self.require { .cancelRequested(by: person, because: reason, at: $0) }
+            return .cancellingWithoutUndo(self.id, obstacle: obstacle)
+        case .pause(let obstacle):
+            if machine.pause?.pauses.contains(where: { $0.cause == .request }) != true {
+                let note = "it cannot be rolled back: \(obstacle)"
+                _ = try await self.pause(by: person, because: reason.isEmpty ? note : "\(reason); \(note)")
+            }
+            return .pausedWithoutUndo(self.id, obstacle: obstacle)
+        case .refuse(let obstacle):
+            throw ControlFailure(.conflict, "run \(self.id) cannot be cancelled with an undo: \(obstacle)")
         }
-        try await self.require { .undoRequested(by: person, because: reason, at: $0) }
-        return .undoing(self.id, steps: machine.stepsToUndo.map(\.text))
     }
 
     private func unendedMachine() async throws -> RunMachine {

@@ -168,7 +168,7 @@ struct RunView: Sendable {
             )
         }
         detail.leftBehind = self.machine.outcome == nil ? nil : self.machine.leftovers.lines
-        detail.canUndo = self.machine.obstacleToUndo == nil
+        detail.canUndo = self.machine.undoResponse == .rollBack
         detail.retryOf = self.machine.binding.retry?.run.text
         return detail
     }
