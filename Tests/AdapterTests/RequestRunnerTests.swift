@@ -210,4 +210,19 @@ import Testing
         #expect(report.isOutputCut)
         #expect(report.standardOutput.utf8.count == CommandReport.outputLimit)
     }
+
+    @Test func `a GET that changes something does not use a kept connection`() async throws {
+        let connections = try await Self.with { connection, number in
+            while connection.request() != nil {
+                connection.answer("200 OK", body: "\(number)")
+            }
+        } _: { runner, port in
+            var numbers: [String] = []
+            for effect in [EffectClass.reads, .reads, .changes] {
+                numbers.append(await runner.send(Self.act(port, method: "GET", effect: effect)).standardOutput)
+            }
+            return numbers
+        }
+        #expect(connections == ["0", "0", "1"])
+    }
 }

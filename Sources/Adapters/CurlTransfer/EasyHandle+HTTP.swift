@@ -29,8 +29,12 @@ extension EasyHandle {
         self.received.bodyLimit = request.responseLimit
         self.received.truncatesBody = request.truncatesResponse
         self.installPreRequestCallback()
-        // If a reused connection dies silently, libcurl repeats the request regardless of its method.
-        if !request.isSafe { self.set(CURLOPT_FRESH_CONNECT, 1) }
+        if !request.isSafe || request.isChange {
+            // If a reused connection dies silently, libcurl repeats the request regardless of its method.
+            self.set(CURLOPT_FRESH_CONNECT, 1)
+            // A cached address may no longer belong to the name.
+            self.set(CURLOPT_DNS_CACHE_TIMEOUT, 0)
+        }
         if request.isConnectOnly {
             for option in [CURLOPT_CONNECT_ONLY, CURLOPT_HTTPPROXYTUNNEL, CURLOPT_FORBID_REUSE] { self.set(option, 1) }
         }

@@ -30,6 +30,8 @@ package struct HTTPRequest: Sendable {
     package var truncatesResponse = false
     /// A Unix socket to connect to instead of the URL's host and port.
     package var unixSocket: String?
+    /// Marks a request that changes something although its method is safe, such as `GET /restart`.
+    package var isChange = false
     /// Ends the transfer once the connection is open, without the request.
     var isConnectOnly = false
     /// The TLS settings, in which a PEM text can take the place of a file.

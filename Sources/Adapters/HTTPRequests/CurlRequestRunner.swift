@@ -69,6 +69,7 @@ package final class CurlRequestRunner: RequestRunner {
             return CommandReport(.notSent(reason: "it is not a request"))
         }
         var http = Self.http(request, of: act)
+        http.isChange = act.effectClass.isMutating
         let used: [Secret<String>]
         do {
             used = try await http.apply(settingsOf: self.inventory, secrets: self.secrets)

@@ -3,7 +3,7 @@
 
 internal import CLibssh
 internal import Synchronization
-import SystemIO
+package import SystemIO
 
 /// Runs commands on other machines over SSH.
 ///
@@ -37,6 +37,10 @@ package final class SSHClient: Sendable {
         ///
         /// Further ones are refused, not queued.
         package var commandLimit = 10_000
+        /// Looks up a name, and may block.
+        package var lookup: @Sendable (String) -> NameLookup = {
+            NameLookup.resolve($0, port: 0, limit: SSHHost.addressLimit)
+        }
 
         package init() {}
     }
@@ -46,6 +50,7 @@ package final class SSHClient: Sendable {
 
     private let configuration: Configuration
     private let mailbox: Mailbox
+    private let locator: HostLocator
 
     /// Starts the driver's thread.
     package init(_ configuration: Configuration = Configuration()) throws(SSHError) {
@@ -55,6 +60,7 @@ package final class SSHClient: Sendable {
         LibraryGate.prepare()
         self.configuration = configuration
         self.mailbox = mailbox
+        self.locator = HostLocator(resolver: NameResolver(lookup: configuration.lookup))
         let isStarted = BackgroundThread.start(name: "ssh.driver") {
             // The driver is created and destroyed inside the gate. It leaves the gate while it waits.
             LibraryGate.enter()
@@ -127,6 +133,7 @@ package final class SSHClient: Sendable {
         try Self.validate(command, for: host)
         let ticket = CommandTicket()
         let now = BootTime.now()
+        let host = try await self.locate(host, forChange: false, timeout: timeout)
         let result: Result<SSHCommandResult, SSHError> = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let request = CommandRequest(
@@ -154,6 +161,24 @@ package final class SSHClient: Sendable {
             self.mailbox.post(.cancel(ticket))
         }
         return try result.get()
+    }
+
+    /// Returns the host tied to the machine that its name stands for now; commands for the result keep going there.
+    ///
+    /// For a change, no earlier lookup counts, and neither does an earlier tunnel to a name behind a jump host.
+    package func locate(_ host: SSHHost, forChange isChange: Bool) async throws(SSHError) -> SSHHost {
+        try host.validate()
+        return try await self.locate(host.unlocated, forChange: isChange, timeout: host.connectTimeout)
+    }
+
+    private func locate(_ host: SSHHost, forChange isChange: Bool, timeout: Duration) async throws(SSHError) -> SSHHost
+    {
+        do {
+            return try await self.locator.locate(host, forChange: isChange, timeout: timeout)
+        } catch {
+            self.mailbox.count { $0.connectsFailed += error.code == .cancelled ? 0 : 1 }
+            throw error
+        }
     }
 
     /// Ends all connections and commands, and returns once the thread has released them.

@@ -8,7 +8,7 @@
 package struct SSHHost: Hashable, Sendable {
     /// The display name, used only in messages.
     package var name: String
-    /// An IP address, or a name that is resolved anew for each connection.
+    /// An IP address, or a name; see ``SSHClient/locate(_:forChange:)``.
     package var address: String
     package var port: UInt16
     package var user: String
@@ -31,6 +31,10 @@ package struct SSHHost: Hashable, Sendable {
     package var connectTimeout: Duration
     /// Whether connections end once the host has presented its key, so that none needs to be pinned.
     var isKeyScan = false
+    /// The addresses that its name had, if it is reached directly.
+    var resolved: [String]?
+    /// Separates newer connections from older ones, if a jump host resolves its name.
+    var generation: UInt64?
 
     package init(
         name: String,

@@ -47,6 +47,13 @@ package struct SocketAddress: Sendable {
 
     package var family: Int32 { Int32(self.storage.ss_family) }
 
+    /// The address without its port, such as `10.0.4.7` or `fe80::1%eth0`.
+    package var host: String {
+        var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
+        _ = unsafe self.withAddress { unsafe getnameinfo($0, $1, &text, socklen_t(NI_MAXHOST), nil, 0, NI_NUMERICHOST) }
+        return String(decoding: text.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+    }
+
     /// Connects a socket to this address, and returns the result of `connect`.
     package func connect(_ descriptor: Int32) -> Int32 {
         unsafe self.withAddress { unsafe clinux_connect(descriptor, $0, $1) }

@@ -104,7 +104,8 @@ extension ReceiptRefusal: CustomStringConvertible {
         case .olderTerm(let current): "the host has seen a newer engine (term \(current))"
         case .budgetSpent: "the command's timeout expired before it could start"
         case .sealed(let reason): "the command was withdrawn before it started (\(reason))"
-        case .anotherStore(.some): "the host's receipts were deleted and recreated"
+        case .anotherStore(.some):
+            "the host's receipts were deleted and recreated, or its name now leads to another machine"
         case .anotherStore(nil): "the host's receipts are gone"
         case .loginFailed(let text): text
         case .unsupportedHost(let text): "the host cannot store receipts: \(text)"
@@ -121,7 +122,8 @@ extension ReceiptDoubt: CustomStringConvertible {
         case .restarted(.some(let status)):
             "the host has rebooted; the command had already exited with status \(status)"
         case .restarted(nil): "the host has rebooted, and the command's result was not recorded"
-        case .anotherStore(.some): "the host's receipts were deleted and recreated after the command was sent"
+        case .anotherStore(.some):
+            "the host's receipts were deleted and recreated after the command was sent, or its name now leads to another machine"
         case .anotherStore(nil): "the host's receipts are gone"
         case .receiptVanished: "the receipt was removed while the command ran"
         case .endNotRecorded: "the command started, but its result was not recorded"

@@ -18,7 +18,7 @@ extension ReceiptCommandRunner {
     ) async -> CommandReport {
         let place: Place
         do {
-            place = self.place(try self.place(of: node), for: act)
+            place = self.place(try await self.currentPlace(of: node, for: act), for: act)
         } catch {
             return CommandReport(.notSent(reason: error.message))
         }

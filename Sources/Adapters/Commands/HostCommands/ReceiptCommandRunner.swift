@@ -28,6 +28,8 @@ package final class ReceiptCommandRunner: CommandRunner {
         /// The result of stopping it.
         var stopAnswer: CommandReport?
         var hasReceipt: Bool
+        /// The host with the addresses that this engine sends it to.
+        var host: SSHHost?
     }
 
     struct State {
@@ -127,9 +129,10 @@ package final class ReceiptCommandRunner: CommandRunner {
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
         do {
-            let place = try self.place(of: node)
+            let place = try await self.currentPlace(of: node, for: act)
             let known = try await self.incarnation(at: place)
             let command = try self.command(for: act)
+            try await self.rememberAddresses(of: place, for: act)
             guard !self.isStopAsked(act.effect) else {
                 return CommandReport(.notSent(reason: "it was stopped before it was sent"))
             }
@@ -297,7 +300,9 @@ package final class ReceiptCommandRunner: CommandRunner {
             let needed = Self.grace + ReceiptWrapper.confirmation + .seconds(5)
             let left = max(end - ContinuousClock.now, .seconds(5))
             let timeout = min(needed, left)
-            let answer = await self.speak(script, wrapper, at: place, timeout: timeout, keeping: Self.share(of: act))
+            let answer = try await self.askWhereSent(act, at: place) {
+                await self.speak(script, wrapper, at: $0, timeout: timeout, keeping: Self.share(of: act))
+            }
             return answer.believed(by: pin)
         } catch let error as PlaceError {
             return .notSent(error.message)
@@ -393,7 +398,9 @@ package final class ReceiptCommandRunner: CommandRunner {
                     forgetting: act.holdsSecrets
                 )
             let timeout = timeLimit + self.timeLimit.slack
-            return await self.speak(script, wrapper, at: place, timeout: timeout, keeping: share).believed(by: pin)
+            return try await self.askWhereSent(act, at: place) {
+                await self.speak(script, wrapper, at: $0, timeout: timeout, keeping: share)
+            }.believed(by: pin)
         } catch {
             return .notSent("\(error)")
         }

@@ -69,7 +69,8 @@ extension ReceiptCommandRunner {
         if let pinned, pinned.incarnation != found {
             throw PlaceError(
                 message: """
-                    the receipts on \(place.name) were deleted and recreated after this run started. \
+                    the receipts on \(place.name) were deleted and recreated after this run started, \
+                    or its name now leads to another machine. \
                     The results of its earlier commands there are unknown; check the host and start a new run
                     """
             )

@@ -51,7 +51,7 @@ enum ShellResult: Hashable, Sendable {
 /// The transport over SSH.
 struct SSHTransport: ShellTransport {
     let client: SSHClient
-    let host: SSHHost
+    var host: SSHHost
     let sudoPassword: SecretSource?
     var objection: (@Sendable () -> String?)?
 

@@ -30,6 +30,8 @@ final class Driver {
     private var sleepers: [DeadlineQueue.SleeperID: Registration] = [:]
     private var deadlines = DeadlineQueue()
     private var pools: [SSHHost: HostPool] = [:]
+    /// The pool with the highest generation, for each configured host that has generations.
+    private var newestPools: [SSHHost: HostPool] = [:]
     private var commands: [ObjectIdentifier: Command] = [:]
     private var sessions: [UInt64: Session] = [:]
     private var tunnels: [UInt64: Tunnel] = [:]
@@ -152,6 +154,11 @@ final class Driver {
         let pool = HostPool(host, id: self.newID(), driver: self)
         self.pools[host] = pool
         self.register(pool, pool.id)
+        if let generation = host.generation {
+            let isNewest = generation >= self.newestPools[host.unlocated]?.host.generation ?? 0
+            let older = isNewest ? self.newestPools.updateValue(pool, forKey: host.unlocated) : pool
+            older?.supersede()
+        }
         return pool
     }
 
@@ -236,6 +243,9 @@ final class Driver {
         // A tunnel that ends late may refer to a dropped pool, and its host may have a new pool by now.
         guard pool.isUnused, self.pools[pool.host] === pool else { return }
         self.pools[pool.host] = nil
+        if self.newestPools[pool.host.unlocated] === pool {
+            self.newestPools[pool.host.unlocated] = nil
+        }
         self.sleepers[pool.id] = nil
     }
 

@@ -12,7 +12,7 @@ final class HostPool: Sleeper {
     static let connectAttempts = 5
     /// The number of times that a command may be refused a channel.
     static let refusalLimit = 8
-    /// How long resolved addresses and loaded keys are reused.
+    /// How long loaded keys are reused.
     static let preparationAge = Duration.seconds(2)
 
     private enum Preparation {
@@ -32,6 +32,7 @@ final class HostPool: Sleeper {
     var isToBeAssigned = false
     /// The number of commands that one connection to this host is known to allow.
     private(set) var channelsPerSession: Int
+    private(set) var idleTimeout: Duration
     private var preparation = Preparation.none
     /// The deadline of the current preparation.
     private var preparationDeadline: BootTime?
@@ -43,6 +44,15 @@ final class HostPool: Sleeper {
         self.id = id
         self.driver = driver
         self.channelsPerSession = driver.configuration.channelsPerSession
+        self.idleTimeout = driver.configuration.idleTimeout
+    }
+
+    /// Closes each connection once it is idle, because a newer generation takes the further commands.
+    func supersede() {
+        self.idleTimeout = .zero
+        for session in self.sessions {
+            self.driver.settleLater(session)
+        }
     }
 
     var isUnused: Bool {
@@ -232,14 +242,14 @@ final class HostPool: Sleeper {
 
     func wake(now: BootTime) {
         if let deadline = self.preparationDeadline, deadline <= now {
-            // The resolver thread continues, and its result is used by later commands.
+            // The thread continues, and its result is used by later commands.
             self.preparationDeadline = nil
             self.driver.assignLater(self)
             let limit = self.host.connectTimeout.inSeconds
             self.giveUp(
                 SSHError(
                     .timedOut(.resolve),
-                    "the name of \(self.host.label) did not resolve within \(limit); check DNS"
+                    "the keys for \(self.host.label) were not loaded within \(limit); check the key files or the agent"
                 )
             )
             return

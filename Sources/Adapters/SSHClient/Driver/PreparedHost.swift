@@ -22,10 +22,9 @@ struct PreparedHost: Sendable {
     let certificateAdvice: String?
 }
 
-/// Resolves names and reads key files on separate threads, so that neither the driver nor Swift's cooperative pool
-/// blocks.
+/// Reads key files and asks agents on separate threads, so that neither the driver nor Swift's cooperative pool blocks.
 ///
-/// Threads exist only while there is work. Each host has at most one request at a time, so an unresolvable name holds
+/// Threads exist only while there is work. Each host has at most one request at a time, so a hanging agent holds
 /// only one thread.
 final class BlockingWorkPool: Sendable {
     /// The maximum number of hosts prepared at once.
@@ -122,8 +121,7 @@ final class BlockingWorkPool: Sendable {
 
     private func answer(for host: SSHHost) -> Result<PreparedHost, SSHError> {
         Result { () throws(SSHError) in
-            // Resolve the name first, because that is the most useful error for an unreachable host.
-            let addresses = host.jumps.isEmpty ? try host.resolve() : []
+            let addresses = host.jumps.isEmpty ? try host.socketAddresses() : []
             let pins = try self.knownHosts.pins(for: host)
             guard !host.isKeyScan else {
                 return PreparedHost(addresses: addresses, pins: pins, proof: .keys([]), certificateAdvice: nil)
@@ -135,20 +133,16 @@ final class BlockingWorkPool: Sendable {
 }
 
 extension SSHHost {
-    /// The number of a name's addresses that are tried.
-    private static let addressLimit = 8
-
-    /// Resolves the host's name, and blocks until the resolver answers.
-    fileprivate func resolve() throws(SSHError) -> [SocketAddress] {
-        let reason: String
-        switch NameLookup.resolve(self.address, port: self.port, limit: Self.addressLimit) {
-        case .found(let addresses): return addresses
-        case .notFound: reason = "it has no address"
-        case .failed(let failure): reason = failure
+    /// Parses the numeric addresses of a located host, which may have an IPv6 zone.
+    fileprivate func socketAddresses() throws(SSHError) -> [SocketAddress] {
+        var all: [SocketAddress] = []
+        for text in self.resolved ?? [self.address] {
+            switch NameLookup.resolve(text, port: self.port, limit: 1) {
+            case .found(let addresses): all += addresses
+            case .notFound: throw self.unresolved(because: "it has no address")
+            case .failed(let reason): throw self.unresolved(because: reason)
+            }
         }
-        throw SSHError(
-            .nameNotFound,
-            "the name of \(self.label) does not resolve (\(reason)); check the address in the inventory, or DNS"
-        )
+        return all
     }
 }

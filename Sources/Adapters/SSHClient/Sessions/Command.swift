@@ -206,7 +206,7 @@ final class Command: Sleeper {
         let what =
             switch phase {
             case .queue: "waited \(limit) for a free connection to \(label); all are in use by other commands"
-            case .resolve: "the name of \(label) did not resolve within \(limit); check DNS"
+            case .resolve: "the keys for \(label) were not loaded within \(limit); check the key files or the agent"
             case .connect: "\(label) did not respond within \(limit); check that it is up and the port is reachable"
             case .handshake: "\(label) accepted the connection but did not finish the SSH handshake within \(limit)"
             case .authenticate: "\(label) did not complete authentication within \(limit)"

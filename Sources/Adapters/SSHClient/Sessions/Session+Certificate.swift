@@ -15,7 +15,7 @@ extension Session {
     /// The host's pinned keys, preceded by the key of its cached certificate if that is valid.
     var pins: HostKeyPins {
         var pins = self.prepared.pins
-        if !pins.authorities.isEmpty, let certificate = self.driver.hostCertificates[self.host],
+        if !pins.authorities.isEmpty, let certificate = self.driver.hostCertificates[self.host.unlocated],
             HostCertificateCheck.refusal(of: certificate, for: self.host, pins) == nil
         {
             pins.accepted.insert(certificate.key, at: 0)
@@ -79,7 +79,7 @@ extension Session {
             self.end(Failure(error: refusal, isRetriable: false))
             return
         }
-        self.driver.remember(certificate, of: self.host)
+        self.driver.remember(certificate, of: self.host.unlocated)
         self.reconnect()
     }
 

@@ -164,7 +164,7 @@ final class Session: Sleeper {
         guard self.pool.hasWaiting || !self.channels.isEmpty else {
             let since = self.idleSince ?? now
             self.idleSince = since
-            if since + self.driver.configuration.idleTimeout <= now {
+            if since + self.pool.idleTimeout <= now {
                 self.end(nil)
             }
             return
@@ -244,7 +244,7 @@ final class Session: Sleeper {
 
     private var idleDeadline: BootTime? {
         guard self.channels.isEmpty else { return nil }
-        return self.idleSince.map { $0 + self.driver.configuration.idleTimeout }
+        return self.idleSince.map { $0 + self.pool.idleTimeout }
     }
 
     func wake(now: BootTime) {
