@@ -51,4 +51,10 @@ import Testing
         let wrong = try await Selfheal.run(words + ["--setting", "most=many"])
         #expect(wrong.status == 2 && wrong.complaint.contains("a whole number"), "\(wrong)")
     }
+
+    @Test(arguments: ["simulate", "verify"])
+    func `two values for one parameter are refused`(command: String) async throws {
+        let outcome = try await Selfheal.run([command, "builtin:reboot_host", "--param", "node=a", "--param", "node=b"])
+        #expect(outcome.status == 2 && outcome.complaint.contains("'node' is given twice"), "\(outcome)")
+    }
 }

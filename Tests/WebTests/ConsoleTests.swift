@@ -145,6 +145,8 @@ import Testing
             as: ada
         )
         #expect(invalid.status == 409 && invalid.field("comment") == "kept")
+        let cleared = vote.merging(["value.depth": ""]) { $1 }
+        #expect(try await site.page("/runs/\(run)/vote", cleared, as: ada).status == 409)
 
         let denial = vote.merging(["decision": "denied", "comment": "the cache is needed"]) { $1 }
         #expect(try await site.page("/runs/\(run)/vote", denial, as: lin).status == 303)

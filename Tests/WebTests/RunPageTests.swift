@@ -125,6 +125,10 @@ import Testing
         }
         let shown = try await site.page("/runbooks/greet/plan", ["value.who": "you"], as: oli)
         #expect(shown.html.contains("hello you") && shown.html.contains("id=\"start\""))
+        // A cleared field does not return to its default.
+        let cleared = try await site.page("/runbooks/greet/plan", ["value.who": ""], as: oli)
+        #expect(cleared.html.contains("name=\"value.who\" value=\"\"") && !cleared.html.contains("hello world"))
+        #expect(try await site.page("/runbooks/greet/start", ["key": "k", "value.times": ""], as: oli).status == 400)
         let other = form(shown).merging(["value.who": "them", "key": "other"]) { $1 }
         #expect(try await site.page("/runbooks/greet/start", other, as: oli).status == 409)
 

@@ -124,6 +124,8 @@ extension Console {
                 "the field 'decision' must be granted, denied, done, cannot_do, retry, skip or abort"
             )
         }
+        let gates = form.hasEmptyValue ? try await self.control.run(id, from: nil, as: visit.principal).gates : []
+        let inputs = form.typedValues(for: gates.first { $0.step == form["step"] }?.inputs ?? [])
         let request = OperatorRequest.vote(
             run: id,
             step: try form.required("step"),
@@ -131,7 +133,7 @@ extension Console {
             digest: try form.required("digest"),
             comment: form["comment"] ?? "",
             speakingFor: nil,
-            inputs: decision == .granted || decision == .done ? form.typedValues : [:]
+            inputs: decision == .granted || decision == .done ? inputs : [:]
         )
         do throws(ControlFailure) {
             _ = try await self.control.perform(request, as: visit.principal)

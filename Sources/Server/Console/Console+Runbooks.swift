@@ -36,7 +36,7 @@ extension Console {
             }
         }
         let cluster = form["cluster"] ?? visit[query: "cluster"] ?? runbook.summary.clusters.first
-        let options = RunOptions(cluster: cluster, parameters: form.typedValues)
+        let options = RunOptions(cluster: cluster, parameters: form.typedValues(for: runbook.parameters))
         let clusters = runbook.summary.clusters.map { choice -> Fields in
             ["text": choice, "isSelected": choice == cluster]
         }
@@ -79,10 +79,8 @@ extension Console {
     func planPage(_ visit: Visit, refusal: ControlFailure? = nil) async throws -> HTTPAnswer {
         let (name, principal, form) = (visit[path: "runbook"], visit.principal, visit.form)
         let runbook = try await self.control.runbook(name, as: principal)
-        let options = RunOptions(
-            cluster: form["cluster"] ?? runbook.summary.clusters.first,
-            parameters: form.typedValues
-        )
+        let values = form.typedValues(for: runbook.parameters)
+        let options = RunOptions(cluster: form["cluster"] ?? runbook.summary.clusters.first, parameters: values)
         let plan: PlanOutline
         do throws(ControlFailure) {
             plan = try await self.control.plan(name, options, as: principal)
@@ -107,10 +105,10 @@ extension Console {
             "isRunbooks": true, "runbook": Self.fields(ofRunbook: runbook.summary), "cluster": options.cluster,
             "back": Self.address(ofRunbook: name, with: options), "refusal": refusal?.detail,
             "mayForce": refusal?.kind == .conflict && isSame, "key": Self.randomText(), "digest": plan.confirmation,
-            "given": form.typedValues.sorted { $0.key < $1.key }.map { pair -> Fields in
+            "given": values.sorted { $0.key < $1.key }.map { pair -> Fields in
                 ["name": Form.valuePrefix + pair.key, "value": pair.value]
             },
-            "parameters": Fields.pairs(form.typedValues.merging(defaults) { given, _ in given }),
+            "parameters": Fields.pairs(values.merging(defaults) { given, _ in given }),
             "hostCount": hosts.isEmpty ? nil : hosts.count.counted("node"),
             "hosts": hosts.map { NodeName($0) }.abbreviatedList,
             "irreversible": plan.steps.filter(\.irreversible).map { $0.title ?? $0.step }.joined(separator: "; "),
@@ -122,12 +120,18 @@ extension Console {
         return visit.page("plan", title: "Plan: \(runbook.summary.title)", fields, status: refusal?.httpStatus ?? 200)
     }
 
+    private func parameters(in visit: Visit) async throws -> [String: String] {
+        let runbook =
+            visit.form.hasEmptyValue ? try await self.control.runbook(visit[path: "runbook"], as: visit.principal) : nil
+        return visit.form.typedValues(for: runbook?.parameters ?? [])
+    }
+
     /// Starts a run.
     ///
     /// The form's key makes a double click or a resubmitted form start only one.
     func start(_ visit: Visit) async throws -> HTTPAnswer {
-        let form = visit.form
-        var options = RunOptions(cluster: form["cluster"], parameters: form.typedValues, force: form["force"] != nil)
+        let (form, values) = (visit.form, try await self.parameters(in: visit))
+        var options = RunOptions(cluster: form["cluster"], parameters: values, force: form["force"] != nil)
         options.confirmation = form["confirmation"]
         do throws(ControlFailure) {
             let run = try await self.control.start(
@@ -143,10 +147,10 @@ extension Console {
     }
 
     func simulate(_ visit: Visit) async throws -> HTTPAnswer {
-        let form = visit.form
+        let (form, values) = (visit.form, try await self.parameters(in: visit))
         let options = SimulationOptions(
             cluster: form["cluster"],
-            parameters: form.typedValues,
+            parameters: values,
             scenario: form["scenario"]
         )
         let summary: SimulationSummary

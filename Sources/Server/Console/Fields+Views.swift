@@ -66,7 +66,7 @@ extension Fields {
     /// A form control for a parameter or an input, which keeps what the user has typed.
     init(_ field: ValueField, in form: Form) {
         let name = Form.valuePrefix + field.name
-        let value = form[name] ?? field.agreed ?? field.defaultText
+        let value = form.typedValues(for: [field])[field.name] ?? field.agreed ?? field.defaultText
         let choices = field.type == "bool" ? ["true", "false"] : field.values
         self = [
             "label": field.name, "name": name, "value": value, "hint": field.description, "agreed": field.agreed,

@@ -35,12 +35,18 @@ struct Form: Sendable {
         return value
     }
 
-    /// The parameters of a runbook or the inputs of a gate.
+    /// Returns the parameters of a runbook or the inputs of a gate.
     ///
-    /// An empty field takes its default.
-    var typedValues: [String: String] {
-        let fields = self.values.filter { $0.key.hasPrefix(Self.valuePrefix) && !$0.value.isEmpty }
-        return Dictionary(fields.map { (String($0.key.dropFirst(Self.valuePrefix.count)), $0.value) }) { $1 }
+    /// A field is shown with its default, so an empty one was cleared on purpose. Without a default, it counts as missing.
+    func typedValues(for fields: [ValueField]) -> [String: String] {
+        let given = self.values.filter { $0.key.hasPrefix(Self.valuePrefix) }
+        return Dictionary(given.map { (String($0.key.dropFirst(Self.valuePrefix.count)), $0.value) }) { $1 }
+            .filter { name, text in !text.isEmpty || fields.contains { $0.name == name && $0.defaultText != nil } }
+    }
+
+    /// Whether ``typedValues(for:)`` needs the fields.
+    var hasEmptyValue: Bool {
+        self.values.contains { $0.key.hasPrefix(Self.valuePrefix) && $0.value.isEmpty }
     }
 
     /// Sets a parameter, unless the form has that field.

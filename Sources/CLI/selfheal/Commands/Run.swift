@@ -180,6 +180,7 @@ enum RunNaming {
 enum SettingValues {
     /// Applies the settings to the plan, or exits with status 2 if they are invalid.
     static func settle(_ plan: Plan, _ given: [String]) throws -> Plan {
+        try ParameterValues.refuseConflicts(among: given)
         var settled = plan
         let known = Set(plan.allSettings.map(\.setting.name)).sorted()
         var values: [String: String] = [:]
@@ -207,6 +208,7 @@ enum SettingValues {
 enum ParameterValues {
     /// Resolves each parameter from the given value or its default.
     static func read(_ given: [String], for plan: Plan) throws -> [String: Fact] {
+        try self.refuseConflicts(among: given)
         var values: [String: Fact] = [:]
         for text in given {
             guard let equals = text.firstIndex(of: "=") else {
@@ -240,6 +242,17 @@ enum ParameterValues {
         return values
     }
 
+    /// Refuses options of the form `name=value` that give one name two values, because one of them would be dropped.
+    static func refuseConflicts(among given: [String]) throws {
+        var seen: [Substring: String] = [:]
+        for text in given {
+            let name = text.prefix { $0 != "=" }
+            if let earlier = seen.updateValue(text, forKey: name), earlier != text {
+                try self.refuse("'\(name)' is given twice; give it once, and write a list as \(name)=a,b")
+            }
+        }
+    }
+
     /// Reads the references of the secret parameters.
     ///
     /// Options never carry the secrets themselves, because other users can see them.
@@ -248,6 +261,7 @@ enum ParameterValues {
         files: [String],
         for plan: Plan
     ) throws -> [String: SecretReference]? {
+        try self.refuseConflicts(among: given + files)
         var references: [String: SecretReference] = [:]
         let secrets = plan.parameters.filter { $0.kind == .secret }.map(\.name)
         for text in files {

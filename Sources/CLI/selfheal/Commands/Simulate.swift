@@ -140,6 +140,7 @@ struct Simulate: AsyncParsableCommand {
     }
 
     private func givenParameters() throws -> [String: String] {
+        try ParameterValues.refuseConflicts(among: self.parameters)
         var given: [String: String] = [:]
         for text in self.parameters {
             guard let equals = text.firstIndex(of: "="), equals != text.startIndex else {

@@ -73,7 +73,8 @@ extension Alert {
         let given = (trigger?.parameters ?? []).map(\.value).filter { firing.label($0) != nil }
         let stable = given.filter(isStable)
         let selected = (trigger?.labels ?? []).map(\.name).filter(isStable)
-        guard (identifiers + (stable + selected).filter(common.contains)).allSatisfy(isSame) else {
+        let isCommon = { (label: String) in self.label(label) != nil && firing.label(label) != nil }
+        guard (identifiers + (stable + selected).filter(isCommon)).allSatisfy(isSame) else {
             return false
         }
         if !identifiers.isEmpty || !stable.isEmpty && stable.allSatisfy(isSame) {

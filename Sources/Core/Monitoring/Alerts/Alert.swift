@@ -94,7 +94,15 @@ package struct Alert: Hashable, Sendable {
     }
 
     package func label(_ name: String) -> String? {
-        self.labels.first { $0.name == name }?.value
+        self.labels.first { $0.name == name }?.value ?? self.structuredLabel(name)
+    }
+
+    /// Follows the name of a webhook's field that is no single value, which distinguishes a list from a string with JSON.
+    static let structuredSuffix = "[]"
+
+    /// Returns a webhook's field that is no single value: a JSON array of strings, or a text that no parameter accepts.
+    func structuredLabel(_ name: String) -> String? {
+        self.kind == .webhook ? self.labels.first { $0.name == name + Self.structuredSuffix }?.value : nil
     }
 
     package func fits(_ trigger: PlanAlert) -> Bool {

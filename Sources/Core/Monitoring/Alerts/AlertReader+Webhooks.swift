@@ -30,6 +30,12 @@ extension AlertReader {
                 throw Refusal("the body: the field '\(path.prefix(60))' is not a valid JSON string")
             }
         }
+        let triggers = runbooks.flatMap { $0.plan.alerts ?? [] }.filter { $0.kind == .webhook && $0.name == name }
+        for path in Set(triggers.flatMap(\.parameters).map(\.value)) {
+            if let text = fields[path]?.structuredText {
+                labels[path + Alert.structuredSuffix] = text
+            }
+        }
         try self.check(labels, "the body")
         var unread = fields.filter { !read.contains($0.key) }.compactMapValues(\.scalarText)
         let status = fields["status"]?.scalarText
@@ -44,7 +50,6 @@ extension AlertReader {
         let isFiring = isExplicit ? status == "firing" : marker == nil
         var alert = Alert(kind: .webhook, name: name, labels: labels, isFiring: isFiring, began: identifier)
         alert.recoveryLabel = marker
-        let triggers = runbooks.flatMap { $0.plan.alerts ?? [] }.filter { $0.kind == .webhook && $0.name == name }
         return alert.classified(by: triggers)
     }
 

@@ -80,6 +80,20 @@ struct JSONSlice: Sendable {
         }
     }
 
+    /// The text of a value that is neither `null` nor a ``scalarText``.
+    ///
+    /// A list of scalars becomes a JSON array of strings. The content of any other value is left out, because it may
+    /// hold passwords.
+    var structuredText: String? {
+        guard self.scalarText == nil, !self.bytes[self.range].elementsEqual("null".utf8) else {
+            return nil
+        }
+        guard let texts = self.elements?.map(\.value.scalarText), !texts.contains(nil) else {
+            return "…"
+        }
+        return JSON.array(texts.compactMap { $0.map(JSON.string) }).text
+    }
+
     /// Returns the members with these names, in one pass.
     func members(named names: [String]) -> [String: JSONSlice] {
         var (found, members) = ([String: JSONSlice](), self.members)

@@ -51,6 +51,12 @@ extension WatchedRunbook {
                 values[pair.name] = value
                 continue
             }
+            if label == alert.structuredLabel(pair.value), !parameter.kind.isList || !label.hasPrefix("[") {
+                let shape = parameter.kind.isList ? "a list of texts or numbers" : "a single value"
+                throw MissingLabel(
+                    text: "its field '\(pair.value)' is not \(shape), which the parameter '\(pair.name)' needs"
+                )
+            }
             if let problem = self.nodeParameters.problem(of: pair.name, for: label) {
                 throw MissingLabel(text: "its label '\(pair.value)' (\(label.prefix(100).printable)) \(problem)")
             }
@@ -109,5 +115,11 @@ extension WatchedRunbook {
     func isInhibited(by alert: Alert) -> Bool {
         self.plan.triggers.contains { $0.unless?.isMet(by: alert) ?? false }
             || (self.plan.alerts ?? []).contains { $0.unless?.isMet(by: alert) ?? false }
+    }
+}
+
+extension PlanParameter.Kind {
+    fileprivate var isList: Bool {
+        if case .nodes = self { true } else { self == .list }
     }
 }
