@@ -47,6 +47,8 @@ struct RunContext: Hashable, Sendable {
     /// The steps whose cleanup did not succeed.
     var undoneCleanup: [StepKey] = []
     var stopped = StoppedNodes()
+    /// The loops that had no elements, at most one for each step of the plan.
+    var emptyLoops: [EmptyLoop] = []
     /// The number of commands that a guard rail has refused, by which a loop notices one in any nested step.
     var guardRailRefusals = 0
     /// `nil` unless the run is paused.

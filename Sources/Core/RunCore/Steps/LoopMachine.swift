@@ -46,6 +46,7 @@ struct LoopMachine: Hashable, Sendable {
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
         guard !self.elements.isEmpty else {
+            context.noteEmptyLoop(step)
             return StepCompletion(
                 .skipped,
                 reason: context.wording("the list is empty", firstRelease: "there is nothing to do it for")

@@ -439,6 +439,7 @@ struct RunbookMachine: Hashable, Sendable {
         if self.prefix.isEmpty {
             self.verdict = context.conclude(self.verdict)
         }
+        context.reportEmptyLoops(after: self.verdict, under: self.prefix)
         guard let channels = self.regions.reportTo, self.wasAllowedToStart(context),
             let notice = context.report(self.verdict, after: self.finish, to: channels, prefix: self.prefix)
         else {

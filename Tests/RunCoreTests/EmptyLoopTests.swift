@@ -1,0 +1,55 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+import Testing
+
+/// Tests the report of a run whose loop had no elements.
+@Suite struct EmptyLoopTests {
+    private static func text(over list: String, then rest: String = "") -> String {
+        """
+        runbook: patch
+        targets: { all: { role: zookeeper }, front: { role: zookeeper, labels: { tier: front } } }
+        report_to: [oncall]
+        steps:
+          - { id: each, for_each: { as: n, in: "\(list)" }, steps: [{ pause: 1s }] }
+        \(rest)
+        """
+    }
+
+    @Test(arguments: [
+        ("front", "no node matched 'front'", true),
+        ("all.filter(n, n.name == 'zk9')", "no node matched in 'each'", true),
+        ("[1].filter(n, n > 1)", "the list of 'each' was empty", false),
+    ])
+    func `the report says what was empty`(list: String, remark: String, isAboutNodes: Bool) throws {
+        var run = try Transcript(Self.text(over: list))
+        #expect(try run.start() == ["tell oncall: The runbook succeeded: \(remark)"])
+        #expect(try run.notified() == ["finish succeeded: \(remark)"])
+
+        run = try Transcript(Self.text(over: list, then: "  - finish: { outcome: succeeded, message: Patched }"))
+        #expect(try run.start() == ["tell oncall: Patched" + (isAboutNodes ? " (\(remark))" : "")])
+    }
+
+    @Test func `a caller reports the empty loop of a called runbook once`() throws {
+        let caller =
+            "runbook: a\nreport_to: [oncall]\nsteps: [{ call: { runbook: patch } }, { call: { runbook: patch } }]"
+        var run = try Transcript(caller, calling: ["patch.yaml": Self.text(over: "front")])
+        #expect(try run.start() == ["tell oncall: The runbook succeeded: no node matched 'front'"])
+    }
+
+    @Test func `a run without any node says so, also without a loop`() throws {
+        let step = "{ when: size(web) > 0, run: { targets: web, command: [patch], effect: changes } }"
+        var run = try Transcript("runbook: a\ntargets: { web: { role: web } }\nsteps: [\(step)]")
+        #expect(try run.start() == ["finish succeeded: no node matched 'web'"])
+    }
+
+    @Test func `a run of an earlier version keeps its report`() throws {
+        var binding = try Transcript(Self.text(over: "front")).binding
+        binding.ruleVersion = .second
+        var run = Transcript(binding: binding)
+        #expect(try run.start() == ["tell oncall: The runbook succeeded."])
+    }
+}
