@@ -645,7 +645,8 @@ let package = Package(
         tests(
             "SelfhealEngineTests",
             [
-                "ControlAPI", "ControlService", "ControlSocket", "Monitoring", "Outbox", "RunCore", "RunExecutor",
+                "ControlAPI", "ControlService", "ControlSocket", "Monitoring", "Outbox", "ProjectFiles", "RunCore",
+                "RunExecutor",
                 "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource",
                 "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO",
                 "TestSupport",

@@ -34,6 +34,16 @@ extension PlanPreview {
         package var best: Milliseconds
         /// The worst-case duration, or ``PlanPreview/endless`` if it is unbounded.
         package var worst: Milliseconds
+        /// `nil` for a step of the run's own runbook.
+        package var caller: Caller?
+    }
+
+    /// The call that leads to a step, whose own position is in another file.
+    package struct Caller: Hashable, Sendable {
+        /// The position of the outermost call.
+        package var place: Place
+        /// The runbook that has the step.
+        package var runbook: String
     }
 
     /// A duration that is known only at run time and is not bounded by a deadline.

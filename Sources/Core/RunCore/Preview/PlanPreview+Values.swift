@@ -63,8 +63,38 @@ extension PlanPreview {
         if case .list(let elements) = self.certainValue(of: expression) { elements } else { nil }
     }
 
+    /// Returns a list only if each element is known too, because an undecided node is not an absent one.
+    private func wholeList(_ expression: Expression) -> [CELValue]? {
+        self.list(expression).flatMap { CELValue.list($0).innerUncertainty == nil ? $0 : nil }
+    }
+
+    /// Returns the nodes that each node parameter of a call can receive, by the name of its selection.
+    func extents(ofArgumentsOf call: CallAction) -> [String: ListBound.Extent] {
+        var extents: [String: ListBound.Extent] = [:]
+        for parameter in call.parameters where parameter.kind.holdsNodes {
+            let given = call.arguments.first { $0.name == parameter.name }.map { self.bounds.extent($0.value.cel.root) }
+            let nodes = parameter.candidates(in: self.context.inventory).filter { given?.nodes?.contains($0) ?? true }
+            let most = if case .node = parameter.kind { 1 } else { min(given?.most ?? nodes.count, nodes.count) }
+            extents[Selection.name(ofParameter: parameter.name)] = ListBound.Extent(most: most, nodes: Set(nodes))
+        }
+        return extents
+    }
+
+    /// Returns the reason that a `node` parameter cannot take the node that a call passes in every run, or `nil`.
+    func wrongNode(in call: CallAction) -> String? {
+        call.parameters.lazy.compactMap { parameter -> String? in
+            guard case .node = parameter.kind else {
+                return nil
+            }
+            let argument = call.arguments.first { $0.name == parameter.name }
+            let value =
+                argument.map { parameter.kind.fact(of: self.certainValue(of: $0.value)) } ?? parameter.defaultValue
+            return value.flatMap { parameter.problem(with: $0, in: self.context.inventory) }
+        }.first
+    }
+
     private func nodes(_ expression: Expression, _ expected: ClosedRange<Int>?) -> TargetPreview {
-        if let elements = self.list(expression) {
+        if let elements = self.wholeList(expression) {
             return .nodes(elements.flatMap { NodeValue.names(in: $0) })
         }
         let extent = self.bounds.extent(expression.cel.root)
@@ -94,7 +124,8 @@ extension PlanPreview {
             for value in values {
                 // A variable may be set in several places, so join the bounds.
                 var fresh = self.bounds.extent(value.value.cel.root)
-                if let list = self.list(value.value), fresh.nodes != nil {
+                if let list = self.wholeList(value.value), fresh.nodes != nil, list.allSatisfy(NodeValue.containsNodes)
+                {
                     fresh = ListBound.Extent(most: list.count, nodes: Set(list.flatMap { NodeValue.names(in: $0) }))
                 }
                 if self.growing.contains(value.name) {

@@ -17,8 +17,9 @@ package struct PlanPreview: Sendable {
     private let maxProbeDuration: Milliseconds
     var bounds: ListBound
     package private(set) var steps: [Step] = []
-    /// The calls that are certain to be refused because they override a fixed parameter.
-    package private(set) var overridingCalls: [(place: Place, reason: String)] = []
+    /// The calls that are certain to be refused because of an argument.
+    package private(set) var refusedCalls: [(place: Place, reason: String, help: String)] = []
+    private var caller: Caller?
     /// The worst-case duration of the main list, without `on_failure` and `finally`.
     package private(set) var worst = Milliseconds.zero
     private var worstOfCleanup = Milliseconds.zero
@@ -98,28 +99,31 @@ package struct PlanPreview: Sendable {
 
     /// Records the selections.
     ///
-    /// One that depends on run-time values may contain any node.
-    private mutating func know(_ selections: [Selection]) {
+    /// One that depends on run-time values may contain any node, unless `arguments` bounds it.
+    private mutating func know(_ selections: [Selection], arguments: [String: ListBound.Extent] = [:]) {
         self.selections = []
         self.bounds = ListBound(inventory: self.bounds.inventory, names: [:])
         for selection in selections {
             let templates =
                 (selection.computedNodes ?? []) + [selection.datacenter, selection.cluster].compactMap { $0 }
                 + (selection.labels ?? []).map(\.value)
-            if self.context.frame == nil || templates.allSatisfy({ self.context.exactText(of: $0) != nil }) {
-                let nodes = self.context.nodes(selectedBy: selection.name)
+            let isKnown = templates.allSatisfy { self.context.exactText(of: $0) != nil }
+            if isKnown {
                 self.selections.insert(selection.name)
+            }
+            if isKnown || self.context.frame == nil {
+                let nodes = self.context.nodes(selectedBy: selection.name)
                 self.bounds.names[selection.name] = ListBound.Extent(most: nodes.count, nodes: Set(nodes))
             } else {
                 let listed = selection.nodes.map { $0.count + (selection.computedNodes?.count ?? 0) }
-                let named = selection.parameter == nil ? listed : nil
-                self.bounds.names[selection.name] = ListBound.Extent(most: named ?? self.bounds.inventory, nodes: nil)
+                self.bounds.names[selection.name] =
+                    arguments[selection.name] ?? ListBound.Extent(most: listed ?? self.bounds.inventory, nodes: nil)
             }
         }
     }
 
     private mutating func walk() {
-        (self.steps, self.unbounded, self.overridingCalls) = ([], [], [])
+        (self.steps, self.unbounded, self.refusedCalls) = ([], [], [])
         (self.worstOfCleanup, self.worstOfUndoing) = (.zero, .zero)
         self.cleanupTime = .zero
         self.context.scopes = self.known == nil ? [] : [Scope()]
@@ -200,9 +204,12 @@ package struct PlanPreview: Sendable {
                     commands: self.renderer.commands(of: state.action, targets),
                     possible: self.renderer.possibleCommands(of: state.action, targets),
                     probeCommand: self.renderer.probeCommand(of: state.action),
-                    needs: InventoryNeeds(context: self.context, bounds: self.bounds).unmet(by: state, targets),
+                    needs: InventoryNeeds(context: self.context, bounds: self.bounds).unmet(by: state, targets).map {
+                        UnmetNeed(place: self.caller?.place ?? $0.place, message: $0.message, help: $0.help)
+                    },
                     best: .zero,
-                    worst: .zero
+                    worst: .zero,
+                    caller: self.caller
                 )
             )
             self.addWidth(to: index)
@@ -302,17 +309,22 @@ package struct PlanPreview: Sendable {
         _ state: PlanState,
         _ depth: Int
     ) -> (best: Milliseconds, worst: Milliseconds) {
-        let outside = (self.context, self.bounds, self.selections)
-        defer { (self.context, self.bounds, self.selections) = outside }
+        let outside = (self.context, self.bounds, self.selections, self.caller)
+        defer { (self.context, self.bounds, self.selections, self.caller) = outside }
+        let place = self.caller?.place ?? state.place
+        self.caller = Caller(place: place, runbook: call.runbook)
         let frame = Frame(of: call, in: self.context) { self.certainValue(of: $0) }
         if let reason = frame.refusalToOverride(of: call) {
-            self.overridingCalls.append((state.place, reason))
+            self.refusedCalls.append((place, reason, "pass the fixed value, or leave the parameter out"))
+        } else if state.when == nil, let reason = self.wrongNode(in: call) {
+            self.refusedCalls.append((place, reason, "pass an available node"))
         }
+        let arguments = self.extents(ofArgumentsOf: call)
         self.context.scopes.append(Scope(frame: frame))
         let iterations = self.known?.iterations ?? []
         defer { self.known?.iterations = iterations }
         self.known?.iterations = []
-        self.know(call.selections)
+        self.know(call.selections, arguments: arguments)
         let known = self.unbounded.count
         var main = self.add(call.regions.main, depth: depth + 1)
         if let deadline = call.regions.deadline {

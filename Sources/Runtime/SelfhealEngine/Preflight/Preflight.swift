@@ -53,7 +53,7 @@ package struct Preflight {
         return self.binding.plan.selections.filter { $0.parameter == nil }.flatMap(self.mismatches)
             + self.unknownClusters
             + self.unnamedLocks
-            + self.preview.steps.flatMap(self.mismatches) + self.overridingCalls + self.unknownReportChannels
+            + self.preview.steps.flatMap(self.mismatches) + self.refusedCalls + self.unknownReportChannels
     }
 
     private var wrongNodes: [PreflightProblem] {
@@ -82,14 +82,8 @@ package struct Preflight {
         }
     }
 
-    private var overridingCalls: [PreflightProblem] {
-        self.preview.overridingCalls.map {
-            PreflightProblem(
-                place: $0.place,
-                message: $0.reason,
-                help: "pass the fixed value, or leave the parameter out"
-            )
-        }
+    private var refusedCalls: [PreflightProblem] {
+        self.preview.refusedCalls.map { PreflightProblem(place: $0.place, message: $0.reason, help: $0.help) }
     }
 
     // MARK: Nodes
@@ -231,9 +225,9 @@ package struct Preflight {
         }
         return found.map { problem in
             var mismatch = PreflightProblem(
-                place: state.place,
+                place: step.caller?.place ?? state.place,
                 word: problem.word,
-                message: problem.message,
+                message: problem.message + (step.caller.map { " (in the called runbook '\($0.runbook)')" } ?? ""),
                 help: problem.help
             )
             mismatch.isWarning = self.handlesRefusal(step)

@@ -1,0 +1,31 @@
+# A site with every role, service, person and channel that the manual's runbooks name.
+cluster:
+  name: manual
+  zookeeper_nodes:
+    - { name: zk1, host: zk1.example.com, id: 1 }
+    - { name: zk2, host: zk2.example.com, id: 2 }
+    - { name: zk3, host: zk3.example.com, id: 3 }
+  kafka_brokers:
+    - { name: kafka1, host: kafka1.example.com, id: 1, jmx_port: 9999, datacenter: east }
+    - { name: kafka2, host: kafka2.example.com, id: 2, jmx_port: 9999, datacenter: west }
+  nodes:
+    - { name: web1, host: web1.example.com, port: 80, ports: { http: 80 }, roles: [web], labels: { tier: canary } }
+    - { name: web2, host: web2.example.com, port: 80, ports: { http: 80 }, roles: [web, worker] }
+    - { name: edge1, host: edge1.example.com, port: 80, roles: [balancer, proxy, witness] }
+    - { name: db1, host: db1.example.com, port: 5432, roles: [postgres] }
+    - { name: store1, host: store1.example.com, port: 6379, roles: [redis] }
+services:
+  kafka: systemctl
+  zookeeper: systemctl
+  nginx: systemctl
+  proxy: systemctl
+  web: systemctl
+ssh: { user: selfheal, identity_file: id_ed25519, known_hosts: known_hosts }
+kubernetes: { in_cluster: true }
+people:
+  - { name: ada, unix_user: ada, roles: [sre, on_call, dba, lead] }
+  - { name: lin, unix_user: lin, roles: [sre, on_call, dba, lead] }
+notifications:
+  channels:
+    oncall: { kind: file, path: oncall.jsonl }
+    log: { kind: file, path: log.jsonl }
