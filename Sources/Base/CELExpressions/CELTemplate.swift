@@ -16,6 +16,8 @@ package struct CELTemplate: Hashable, Sendable {
         package let offset: Int
         /// From `${{` to `}}`, both included.
         package let range: Range<Int>
+        /// Whether it is written `${{ ...list }}`, which passes each element as one argument of a command.
+        package let isSpread: Bool
     }
 
     package let text: String
@@ -38,6 +40,14 @@ package struct CELTemplate: Hashable, Sendable {
             return nil
         }
         return interpolation.expression
+    }
+
+    /// The list, if the whole template is `${{ ...list }}`.
+    package var spreadList: CELExpression? {
+        guard case .expression(let interpolation)? = self.parts.first, interpolation.isSpread else {
+            return nil
+        }
+        return self.soleExpression
     }
 
     /// The text of a template without expressions, unescaped.
@@ -134,6 +144,7 @@ private struct CELTemplateParser {
     fileprivate static let opening = Array("${{".utf8)
     private static let escapedOpening = Array("$${{".utf8)
     private static let closing = Array("}}".utf8)
+    private static let spread = Array("...".utf8)
 
     init(_ text: String) {
         self.bytes = Array(text.utf8)
@@ -165,7 +176,9 @@ private struct CELTemplateParser {
 
     private mutating func parseInterpolation() {
         let start = self.position
-        let offset = start + Self.opening.count
+        let inside = self.bytes[(start + Self.opening.count)...].drop { $0 <= UInt8(ascii: " ") }
+        let isSpread = inside.starts(with: Self.spread)
+        let offset = isSpread ? inside.startIndex + Self.spread.count : start + Self.opening.count
         guard let end = self.end(from: offset) ?? self.firstClosing(from: offset) else {
             self.problems.append(
                 CELProblem(
@@ -200,7 +213,7 @@ private struct CELTemplateParser {
         }
         self.flush()
         let range = start..<self.position
-        self.parts.append(.expression(.init(expression: expression, offset: offset, range: range)))
+        self.parts.append(.expression(.init(expression: expression, offset: offset, range: range, isSpread: isSpread)))
     }
 
     /// Finds the `}}` that is outside strings and does not close map literals.

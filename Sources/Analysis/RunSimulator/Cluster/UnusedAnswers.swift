@@ -31,7 +31,7 @@ extension Scenario.Answer.Question {
     func mayFit(_ probe: ProbeSpecification) -> Bool {
         switch (self, probe) {
         case (.ssh(let words), .ssh(let command, _)):
-            Self.isBeginning(words, of: command.enumerated().map { $1.knownWord(isProgram: $0 == 0) })
+            Self.mayBeBeginning(words, of: command)
         case (.http(let place), .http(let question)):
             (question.url ?? question.path).map { Self.mayBePlace(place, of: $0) } ?? (place == "/")
         case (.kafka, .kafka): true
@@ -43,6 +43,13 @@ extension Scenario.Answer.Question {
 }
 
 extension Scenario.Answer.Question {
+    /// Whether a command can begin with `words`; any words can follow from `${{ ...list }}` on.
+    private static func mayBeBeginning(_ words: [String], of command: [Template]) -> Bool {
+        let known = command.prefix { $0.cel.spreadList == nil }.enumerated().map { $1.knownWord(isProgram: $0 == 0) }
+        let open = [String?](repeating: nil, count: known.count < command.count ? words.count : 0)
+        return Self.isBeginning(words, of: known + open)
+    }
+
     /// Whether a URL template can match `place`.
     ///
     /// Only the end of a computed URL may be known.

@@ -62,9 +62,16 @@ package enum ActionRendering {
             }
             return .command(.arguments(command), summary: "\(verb.rawValue) \(name)")
         case .command(let templates):
-            let words = templates.compactMap { context.outgoingText(of: $0, with: extra) }
-            guard words.count == templates.count else {
-                return .refused(context.undetermined("a value in the command", in: templates, with: extra))
+            var words: [String] = []
+            for template in templates {
+                guard let arguments = context.outgoingArguments(of: template, with: extra) else {
+                    let subject = "a value in the command"
+                    return .refused(
+                        context.problem(spreading: template, extra).map { "\(context.undetermined(subject)): \($0)" }
+                            ?? context.undetermined(subject, in: templates, with: extra)
+                    )
+                }
+                words += arguments
             }
             return .command(.arguments(words), summary: words.joined(separator: " "))
         case .script(let text, let templates):

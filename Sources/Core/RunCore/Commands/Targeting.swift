@@ -68,7 +68,10 @@ extension ProbeRequest {
         _ context: RunContext
     ) {
         func resolve(_ names: NamedValues) -> Question? {
-            specification.question { context.outgoingText(of: $0, with: names, as: $1) }
+            specification.question(
+                resolving: { context.outgoingText(of: $0, with: names, as: $1) },
+                spreading: { context.outgoingArguments(of: $0, with: names) }
+            )
         }
         var byTarget: [NodeName: Question] = [:]
         for target in specification.readsTarget ? targets : [] {
@@ -98,6 +101,9 @@ extension RunContext {
             _ = probe.question { template, role in
                 cause = cause ?? self.problem(with: template, extra, as: role)
                 return ""
+            } spreading: { word in
+                cause = cause ?? self.problem(spreading: word, extra)
+                return []
             }
         }
         return self.undetermined("a value in the probe") + (cause.map { ": \($0)" } ?? "")
@@ -110,7 +116,12 @@ extension ProbeSpecification {
     }
 
     /// The probe with its templates resolved; `nil` if one of them cannot be.
-    package func question(resolving text: (Template, TextRole) -> String?) -> ProbeRequest.Question? {
+    ///
+    /// `arguments` resolves a word `${{ ...list }}` of a command.
+    package func question(
+        resolving text: (Template, TextRole) -> String?,
+        spreading arguments: (Template) -> [String]? = { _ in nil }
+    ) -> ProbeRequest.Question? {
         switch self {
         case .tcp(let port): return .tcp(port: port)
         case .zookeeper(let ask): return .zookeeper(ask)
@@ -123,8 +134,10 @@ extension ProbeSpecification {
             }
             return .http(url: url ?? nil, port: http.port, path: path)
         case .ssh(let command, _):
-            let words = command.compactMap { text($0, .plain) }
-            return words.count == command.count ? .ssh(words) : nil
+            let words = command.compactMap { word in
+                word.cel.spreadList == nil ? text(word, .plain).map { [$0] } : arguments(word)
+            }
+            return words.count == command.count ? .ssh(Array(words.joined())) : nil
         }
     }
 

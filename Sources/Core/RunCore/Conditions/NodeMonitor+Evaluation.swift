@@ -25,6 +25,14 @@ extension NodeMonitor {
                 }
             }
             return text(of: template, isSealed: false).map { ReferenceText.outgoing($0, sealed: sealedText()) }
+        } spreading: { word in
+            func value(of template: CELTemplate?, isSealed: Bool) -> CELValue? {
+                template?.spreadList.map {
+                    self.evaluate($0, ["target": NodeValue.unobserved(node, isSealed: isSealed)])
+                }
+            }
+            let sealed = value(of: CELTemplate.parse(ReferenceText.sealed(word.text)).0, isSealed: true)
+            return value(of: word.cel, isSealed: false)?.outgoingArguments(sealed: sealed)
         }
     }
 

@@ -20,6 +20,11 @@ extension CELExpression {
         "${{ \(self.oneLine) }}"
     }
 
+    /// The placeholder of a list that becomes separate arguments.
+    var spreadPlaceholder: String {
+        "${{ ...\(self.oneLine) }}"
+    }
+
     var oneLine: String {
         self.text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-package import RunPlan
+import RunPlan
 import RunVocabulary
 
 /// Renders commands before a run exists.
@@ -80,7 +80,7 @@ struct PreviewRendering {
         guard case .ssh(let words, _)? = action.probe else {
             return nil
         }
-        return words.map { self.text(of: $0, on: nil) }
+        return words.flatMap { self.arguments(of: $0, on: nil) }
     }
 
     private func command(of action: PlanAction, on target: NodeName?) -> PlanPreview.CommandPreview? {
@@ -107,7 +107,7 @@ struct PreviewRendering {
                 return nil
             }
             command = rendered
-        case .command(let words): command = .arguments(words.map { self.text(of: $0, on: target) })
+        case .command(let words): command = .arguments(words.flatMap { self.arguments(of: $0, on: target) })
         case .script(let text, let environment): command = .script(text: text, environment: environment.map(variable))
         }
         var setting = Action.Setting(
@@ -120,8 +120,19 @@ struct PreviewRendering {
         return PlanPreview.CommandPreview(target: target, command: command, setting: setting)
     }
 
+    private func variables(for target: NodeName?) -> NamedValues {
+        target.map { ["target": NodeValue.value(of: $0, in: self.context)] } ?? [:]
+    }
+
+    private func arguments(of word: Template, on target: NodeName?) -> [String] {
+        guard let list = word.cel.spreadList else {
+            return [self.text(of: word, on: target)]
+        }
+        return self.value(of: list, with: self.variables(for: target))?.arguments ?? [list.spreadPlaceholder]
+    }
+
     private func text(of template: Template, on target: NodeName?) -> String {
-        let extra: NamedValues = target.map { ["target": NodeValue.value(of: $0, in: self.context)] } ?? [:]
+        let extra = self.variables(for: target)
         return template.cel.parts.reduce(into: "") { text, part in
             switch part {
             case .literal(let literal): text += literal
@@ -164,18 +175,5 @@ struct PreviewRendering {
             return "<secret>"
         }
         return self.value(of: expression, with: extra)?.text ?? expression.placeholder
-    }
-}
-
-extension PlanAction {
-    /// The probe of a `probe` or `wait` step, or of the `verify` of a command.
-    package var probe: ProbeSpecification? {
-        switch self {
-        case .probe(let action): action.probe
-        case .wait(let action): action.probe
-        case .run(let action): action.verify?.probe
-        case .request(let action): action.verify?.probe
-        case .approve, .confirm, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
-        }
     }
 }

@@ -1,9 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
+
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
+        guard !self.regions.contains(where: { $0.states.contains(where: \.action.spreadsList) }) else {
+            return 3
+        }
         let isSecond =
             self.reportTo != nil || self.headerNeedsSecondFormat || self.alertsNeedSecondFormat
             || self.regions.contains { $0.states.contains(where: \.needsSecondFormat) }
@@ -22,6 +27,17 @@ extension Plan {
             || self.assumptions?.fullStop != nil || self.assumptions?.leftStopped != nil
             || self.assumptions?.callerNotifies != nil
             || self.properties.contains(where: \.needsSecondFormat)
+    }
+}
+
+extension PlanAction {
+    /// Whether its command or its probe has an argument `${{ ...list }}`.
+    fileprivate var spreadsList: Bool {
+        var words: [Template] = if case .ssh(let command, _)? = self.probe { command } else { [] }
+        if case .run(let action) = self, case .command(let command) = action.command {
+            words += command
+        }
+        return words.contains { $0.cel.spreadList != nil }
     }
 }
 

@@ -117,3 +117,16 @@ package struct Targets: Hashable, Sendable, Codable {
         case expected = "expected"
     }
 }
+
+extension PlanAction {
+    /// The probe of a `probe` or `wait` step, or of the `verify` of a command.
+    package var probe: ProbeSpecification? {
+        switch self {
+        case .probe(let action): action.probe
+        case .wait(let action): action.probe
+        case .run(let action): action.verify?.probe
+        case .request(let action): action.verify?.probe
+        case .approve, .confirm, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
+        }
+    }
+}

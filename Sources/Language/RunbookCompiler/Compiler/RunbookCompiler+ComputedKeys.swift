@@ -18,7 +18,7 @@ extension RunbookCompiler {
         guard !cel.interpolations.isEmpty else {
             return lock
         }
-        lock.template = self.template(syntax.name, in: self.environment.parametersOnly)
+        lock.template = self.template(syntax.name, in: self.environment.parametersOnly, as: .display)
         lock.region = region
         for part in cel.interpolations {
             self.checkReadsNoFacts(part.expression, of: "the name of a lock", at: syntax.name.span)

@@ -9,7 +9,7 @@ import RunbookSource
 /// Compiles `approve`, `confirm` and `notify`.
 extension RunbookCompiler {
     mutating func approve(_ syntax: ApproveSyntax, _ scope: RegionScope) -> PlanAction? {
-        let message = syntax.message.flatMap { self.template($0, in: scope.types) }
+        let message = syntax.message.flatMap { self.template($0, in: scope.types, as: .display) }
         let from = self.approvers(syntax.from)
         let needed = syntax.needed?.value ?? 1
         let hasRole = from.contains { if case .role = $0 { true } else { false } }
@@ -40,7 +40,7 @@ extension RunbookCompiler {
     }
 
     mutating func confirm(_ syntax: ApproveSyntax, _ scope: RegionScope) -> PlanAction? {
-        let message = syntax.message.flatMap { self.template($0, in: scope.types) }
+        let message = syntax.message.flatMap { self.template($0, in: scope.types, as: .display) }
         let from = self.approvers(syntax.from)
         if let list = syntax.emptyChannels {
             self.report(.emptyChannelList("confirm", at: list))
@@ -88,7 +88,7 @@ extension RunbookCompiler {
         if let list = syntax.emptyChannels {
             self.report(.emptyChannelList("notify", at: list))
         }
-        guard let message = syntax.message.flatMap({ self.template($0, in: scope.types) }) else {
+        guard let message = syntax.message.flatMap({ self.template($0, in: scope.types, as: .display) }) else {
             return nil
         }
         return .notify(

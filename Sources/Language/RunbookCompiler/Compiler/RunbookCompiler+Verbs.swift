@@ -145,7 +145,7 @@ extension RunbookCompiler {
             return .kafka(ask: questions.isEmpty ? [.metadata] : questions)
         case .generic(let call, let span): return self.probe(call, at: span, scope)
         case .ssh(let command, let become):
-            let words = command.compactMap { self.template($0, in: scope.types) }
+            let words = self.templates(ofCommand: command, in: scope.types)
             return .ssh(command: words, become: self.become(become, isLocal: false))
         }
     }
@@ -230,15 +230,7 @@ extension RunbookCompiler {
                 return nil
             }
             return (.service(name: name.value, verb: known), known.effect)
-        case .command(let words):
-            var templates: [Template] = []
-            templates.reserveCapacity(words.count)
-            for word in words {
-                if let template = self.template(word, in: types) {
-                    templates.append(template)
-                }
-            }
-            return (.command(templates), nil)
+        case .command(let words): return (.command(self.templates(ofCommand: words, in: types)), nil)
         case .script(let script):
             if let offset = script.text.offset(of: "${{") {
                 self.report(.interpolationInScript(at: script.span(of: offset..<(offset + 3))))
@@ -430,7 +422,10 @@ extension RunbookCompiler {
         guard let outcome = syntax.outcome else {
             return nil
         }
-        return .finish(outcome: outcome.value, message: syntax.message.flatMap { self.template($0, in: scope.types) })
+        return .finish(
+            outcome: outcome.value,
+            message: syntax.message.flatMap { self.template($0, in: scope.types, as: .display) }
+        )
     }
 }
 

@@ -414,7 +414,7 @@ package struct RunbookCompiler {
             }
     }
 
-    mutating func template(_ syntax: TemplateSyntax, in scope: TypeScope) -> Template? {
+    mutating func template(_ syntax: TemplateSyntax, in scope: TypeScope, as use: TemplateUse = .data) -> Template? {
         guard let cel = syntax.cel else {
             return nil
         }
@@ -425,10 +425,11 @@ package struct RunbookCompiler {
                 syntax.span(of: range.lowerBound + interpolation.offset..<range.upperBound + interpolation.offset)
             }
             self.noteNames(expression, in: syntax.span)
-            let problems = expression.check(in: scope.environment(for: expression)).1
+            let (type, problems) = expression.check(in: scope.environment(for: expression))
             self.checkSecrets(expression, problems, span)
             if problems.isEmpty {
                 self.checkWords(expression, scope, span)
+                self.checkLists(interpolation, of: type, in: syntax, as: use)
             }
             for problem in problems {
                 let range = problem.shifted(by: interpolation.offset).range
