@@ -8,7 +8,7 @@ import Testing
 
 /// Tests `${{ ...list }}` in commands and probes.
 @Suite struct ListArgumentTests {
-    private static let head = "parameters: { files: { type: list } }\ndefine: { both: parameters.files + ['z'] }"
+    private static let head = "parameters: { files: { type: list } }\ndefine:\n  both: parameters.files + ['z']"
 
     private func started(_ value: String, files: [String] = ["a b", "", "*"]) throws -> Transcript {
         let step = "  - run: { targets: ensemble, command: [purge, \"${{ \(value) }}\", last], effect: changes }"

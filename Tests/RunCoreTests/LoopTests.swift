@@ -57,7 +57,7 @@ import Testing
 
     @Test func `an empty list skips the loop`() throws {
         var run = try Transcript(Self.text(elements: "none"))
-        #expect(try run.start() == ["finish succeeded"])
+        #expect(try run.start() == ["finish succeeded: no node matched 'none'"])
         #expect(run.left == ["each skipped: the list is empty"])
     }
 

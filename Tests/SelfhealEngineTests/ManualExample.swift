@@ -20,7 +20,7 @@ struct ManualExample: Sendable, CustomTestStringConvertible {
     private static let surroundings = [
         "targets": "{ ensemble: { role: zookeeper }, brokers: { role: kafka_broker } }",
         "parameters":
-            "{ host: { type: node }, primary: { type: string, default: east }, secondary: { type: string, default: west } }",
+            "{ host: { type: node, default: web1 }, primary: { type: string, default: east }, secondary: { type: string, default: west } }",
         "settings": "{ search: { type: string, default: 'http://search:9200' } }",
         "steps": "[{ id: done, finish: { outcome: succeeded } }]",
     ]
@@ -62,10 +62,13 @@ struct ManualExample: Sendable, CustomTestStringConvertible {
                 "\(directory)/\($0)"
             }
         }
-        return try (["README.md"] + paths.sorted()).flatMap { path in
+        let blocks = try (["README.md"] + paths.sorted()).flatMap { path -> [Self] in
             let texts = try self.examples(in: path)
             return texts.map { Self(path: path, text: $0, neighbours: texts) }
-        }.filter { $0.isSteps || self.runbookKeys.contains(where: $0.has) && !$0.has("scenario") }
+        }
+        return blocks.filter { block in
+            block.isSteps || self.runbookKeys.contains { block.has($0) } && !block.has("scenario")
+        }
     }
 
     private static func examples(in path: String) throws -> [String] {

@@ -221,6 +221,8 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0469.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0470.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0471.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0480.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0481.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0500.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0501.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0502.md" suffix(, 0,)
