@@ -107,6 +107,23 @@ cases:
       reason: because a full broker is down or
       commands: [{ kafka2: script }]
 
+  - case: a deletion that frees too little is refused
+    parameters: { topic: orders }
+    timeline: [{ at: 40s, start: kafka2 }]
+    table:
+      - row: before the approval
+        answers: [{ ssh: topic-is-there, from: 1s, exit_status: 1, stdout: would free 3 KiB }]
+        expect: { avoids: [may_records_go] }
+      - { row: after the approval, answers: [{ ssh: topic-is-there, from: 3m, exit_status: 1, stdout: would free 3 KiB }] }
+    expect: { outcome: escalated, reason: "kafka2: would free 3 KiB", commands: [{ kafka2: script }] }
+
+  - case: of a tiered topic, the local retention is lowered
+    parameters: { topic: orders }
+    timeline: [{ at: 40s, start: kafka2 }]
+    answers: [{ ssh: topic-is-there, from: 1s, stdout: tiered storage }]
+    commands: [{ step: set_retention_back, fails: always }]
+    expect: { notices: [..., { says: The local retention of topic }, ...] }
+
   - case: a full broker that does not respond may be down
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, hang: kafka2 }]

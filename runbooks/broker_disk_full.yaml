@@ -9,7 +9,8 @@ description: |
   are probably close to full too.
 
   The runbook never deletes segment files directly, because the broker's index and its followers would then disagree. It
-  deletes records by lowering the topic's retention, and restores the retention however the run ends.
+  deletes records by lowering the topic's retention, and restores the retention however the run ends. It refuses a
+  deletion that would free too little. With tiered storage it lowers only the local retention, which loses no records.
 
 parameters:
   data_folder: { type: string, default: /var/lib/kafka, description: "The brokers' log.dirs, separated by commas; a broker's label log_dirs overrides it" }
@@ -45,6 +46,9 @@ define:
     'log_dirs' in target.labels && parameters.reserve == '/var/lib/kafka/selfheal-reserve'
     ? target.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [parameters.reserve]
   usage: r.target.name + ' ' + r.stdout.trim()
+  keep_ms: string(parameters.keep.getMilliseconds() + parameters.keep.getSeconds() * 1000)
+  estimate: "r.target.name + ': ' + r.stdout.trim()"
+  is_tiered: steps.which_topic.results[0].stdout.startsWith('tiered storage')
   largest: "steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout)"
 
 triggers:
@@ -120,9 +124,14 @@ steps:
                 # shellcheck disable=SC2086 # $1 is split at its commas.
                 set -f; IFS=,
                 df -P -- $1
-                # The twelve largest directories in MiB. These are usually partitions, but may hold heap dumps or system
-                # logs.
-                du -xm --max-depth=1 -- $1 2>/dev/null | sort -rn | head -n 12
+                # The largest entries in MiB. These are usually partitions, but may be heap dumps or system logs.
+                du -xam --max-depth=1 -- $1 2>/dev/null | sort -rn | head -n 12
+                # Files beside a log directory can fill its disk too. The root file system is too large to search.
+                for folder in $1; do
+                  top=$(stat -c %m -- "$folder/.") || continue
+                  [ "$top" != / ] || top=$(dirname -- "$folder")
+                  timeout 20 du -xam --max-depth=1 --exclude="${folder%/}" -- "$top" 2>/dev/null
+                done | sort -rn | uniq | head -n 6
               - what-takes-room
               - ${{ log_dirs }}
         timeout: 2m
@@ -187,8 +196,8 @@ steps:
           would lose records. Enlarge the disk or move files that are not Kafka's, then run this runbook again. Largest
           directories: ${{ largest }}
       - id: which_topic
-        title: Check that the topic has partitions on the full disks
-        probe:
+        title: Estimate the space that a lower retention frees
+        probe: &estimate
           targets: still_short
           ssh:
             command:
@@ -198,38 +207,77 @@ steps:
                 [ -n "$4" ] || { echo "the topic parameter is not set"; exit 1; }
                 topics=$("$1/kafka-topics.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --list) || exit 2
                 printf '%s\n' "$topics" | grep -Fqx -- "$4" || { echo "there is no topic '$4'"; exit 1; }
-                # shellcheck disable=SC2086 # $1 is split at its commas.
-                set -f; IFS=,
-                for folder in $5; do
-                  used=$(df -P -- "$folder" | awk 'NR == 2 { sub(/%/, "", $5); print $5 }')
-                  [ "$used" -ge "$6" ] || continue
-                  names=$(ls -- "$folder") || exit 2
-                  printf '%s\n' "$names" | sed -n 's/-[0-9][0-9]*$//p' | grep -Fqx -- "$4" ||
-                    { echo "topic '$4' has no partition in $folder"; exit 1; }
-                done
-              - topic-is-there                 # exit 0: it is on every full disk; 1: it is not, or no topic is set; other: unknown
+                config=$("$1/kafka-configs.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} \
+                  --entity-type topics --entity-name "$4" --describe --all) || exit 2
+                has() { printf '%s\n' "$config" | grep -Eq "^ *$1( |\$)"; }
+                ! has cleanup.policy=compact || { echo "topic '$4' is compacted, so no retention applies to it"; exit 1; }
+                if has remote.storage.enable=true; then
+                  ! has remote.log.copy.disable=true || { echo "topic '$4' is tiered, but its uploads are disabled"; exit 1; }
+                  echo "tiered storage, if the segments are uploaded:"
+                fi
+                topic=$4 limit=$6 cutoff=$(($(date +%s) * 1000 + 999 - $7))
+                # Kafka deletes a partition's segments in order, up to the first with a record that is to be kept. The time
+                # index of a closed segment ends with its highest timestamp.
+                expired() {
+                  for segment in "$1"/*.log; do
+                    file=$(stat -c '%Y %b' -- "$segment" 2>/dev/null) || continue
+                    newest=$(tail -c 12 -- "${segment%.log}.timeindex" 2>/dev/null | od -A n -N 8 -t x1 | tr -d ' \n')
+                    case $newest in '' | 0000000000000000 | [!0]*) newest=${file% *}000 ;; *) newest=$((0x$newest)) ;; esac
+                    [ "$newest" -lt "$cutoff" ] || break
+                    echo "blocks ${file#* }"
+                  done
+                }
+                printf '%s\n' "$5" | tr , '\n' | while read -r folder; do
+                  { ls -- "$folder" >/dev/null && table=$(df -Pk -- "$folder"); } || { echo "unreadable $folder"; continue; }
+                  printf '%s\n' "$table" | sed -n '2s/^/disk /p'
+                  for partition in "$folder/$topic"-*; do
+                    case ${partition#"$folder/$topic"-} in '' | *[!0-9]*) continue ;; esac
+                    if [ -r "$partition" ]; then echo partition; else echo "unreadable $partition"; fi
+                    expired "$partition"
+                  done
+                done | awk -v topic="topic '$topic'" -v limit="$limit" '
+                  function size(kib) { return kib < 10240 ? sprintf("%d KiB", kib) : sprintf("%d MiB", kib / 1024) }
+                  $1 == "unreadable" { print; status = 2 }
+                  # df rounds its percentage up.
+                  $1 == "disk" { disk = $7; if ($6 + 0 >= limit) needed[disk] = $4 - ($4 + $5) * (limit - 1) / 100 }
+                  $1 == "partition" { partitions[disk]++ }
+                  $1 == "blocks" { freed[disk] += $2 / 2 }
+                  END {
+                    if (status) exit status
+                    for (disk in needed) {
+                      if (!partitions[disk]) print topic " has no partition on " disk
+                      else print topic " would free " size(freed[disk]) " on " disk ", and " size(needed[disk]) " are needed"
+                      if (freed[disk] < needed[disk]) status = 1
+                    }
+                    exit status
+                  }'
+              - topic-is-there                 # exit 0: it frees enough on every full disk; 1: it does not; other: unknown
               - ${{ settings.kafka_bin }}
               - ${{ settings.bootstrap }}
               - ${{ settings.command_config }}
               - ${{ parameters.topic }}
               - ${{ log_dirs }}
               - ${{ string(parameters.room_at) }}
-        timeout: 1m
-      - title: The topic is on every full disk
+              - ${{ keep_ms }}
+        timeout: 5m
+      - title: The topic is on every full disk, and frees enough
         ensure: steps.which_topic.results.all(r, is_yes)
         else: &no_room
           escalate: >-
             The disks of ${{ full }} in ${{ cluster.name }} are still full, and the runbook cannot free more space. The
             brokers were not restarted, because a restart fails on a full disk. Free space manually. ${{ run.reason }}
-            ${{ steps.which_topic.results.map(r, r.stdout.trim()).join(' ') }} Largest directories: ${{ largest }}
+            ${{ steps.which_topic.results.map(r, estimate).join(' ') }} Largest directories: ${{ largest }}
+      - title: Keep the estimate that the approver sees
+        set: { proposal: "steps.which_topic.results[0].stdout" }
       - id: may_records_go
         title: Delete the oldest records of a topic?
         approve:
           message: |
             Disks of ${{ cluster.name }} are full, and no reserve file is left:
             ${{ steps.look_for_room.results.map(r, usage) }}
-            Delete all records of topic '${{ parameters.topic }}' that are older than ${{ parameters.keep }}?
-            Consumers that have not read them lose them. The topic's retention is restored afterwards.
+            Delete ${{ is_tiered ? 'the local copies of' : 'all' }} records of topic '${{ parameters.topic }}' that are older than ${{ parameters.keep }}?
+            ${{ is_tiered ? 'They stay in remote storage.' : 'Consumers that have not read them lose them.' }} The topic's retention is restored afterwards.
+            ${{ steps.which_topic.results.map(r, estimate).join('\n') }}
             Largest directories: ${{ largest }}
           from: [role:kafka_owner]
           timeout: 30m
@@ -243,6 +291,15 @@ steps:
       - title: Must records still be deleted?
         if: "!steps.who_serves.results.all(r, is_yes)"
         then:
+          - id: estimate_again
+            title: Estimate the space again
+            probe: *estimate
+            timeout: 5m
+          - title: The deletion still frees enough
+            ensure: steps.estimate_again.results.all(r, is_yes)
+            else: >-
+              The disks of ${{ still_short }} in ${{ cluster.name }} are still full. No records were deleted, because the
+              estimate changed during the approval: ${{ steps.estimate_again.results.map(r, estimate) }}
           - id: do_they_still_run
             title: Check the full brokers again
             probe: { targets: still_short, kafka: { ask: [replication] } }
@@ -261,22 +318,29 @@ steps:
                 umask 077
                 folder="$HOME/.selfheal/retention-$RUN"
                 mkdir -p "$folder"
+                case $APPROVED in 'tiered storage'*) setting=local.retention.ms ;; *) setting=retention.ms ;; esac
                 # Save the topic's own retention, if it has one, so that it can be restored.
                 if [ ! -e "$folder/before" ]; then
                   "$BIN/kafka-configs.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
                     --entity-type topics --entity-name "$TOPIC" --describe >"$folder/all"
-                  sed -n 's/^ *retention\.ms=\(-\{0,1\}[0-9][0-9]*\).*/\1/p' "$folder/all" >"$folder/part"
+                  if [ "$setting" = retention.ms ] && grep -q '^ *remote\.storage\.enable=true' "$folder/all"; then
+                    echo "the topic has tiered storage now; run this runbook again" >&2
+                    exit 1
+                  fi
+                  sed -n "s/^ *$setting=\(-\{0,1\}[0-9][0-9]*\).*/\1/p" "$folder/all" >"$folder/part"
+                  echo "$setting" >"$folder/setting"
                   mv "$folder/part" "$folder/before"
                 fi
                 "$BIN/kafka-configs.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
-                  --entity-type topics --entity-name "$TOPIC" --alter --add-config "retention.ms=$KEEP"
+                  --entity-type topics --entity-name "$TOPIC" --alter --add-config "$setting=$KEEP"
               env:
                 RUN: ${{ run.id }}
                 BIN: ${{ settings.kafka_bin }}
                 SERVER: ${{ settings.bootstrap }}
                 CONFIG: ${{ settings.command_config }}
                 TOPIC: ${{ parameters.topic }}
-                KEEP: ${{ string(parameters.keep.getMilliseconds() + parameters.keep.getSeconds() * 1000) }}
+                APPROVED: ${{ proposal }}
+                KEEP: ${{ keep_ms }}
               effect: moves_data           # tells the guard rails that this step can lose data and needs the approval above
             timeout: 2m
           # Brokers check retention every five minutes (log.retention.check.interval.ms), and delete files a minute later.
@@ -402,10 +466,11 @@ finally:
                 # The file is written before the change, so without it there is nothing to restore.
                 [ -e "$before" ] || exit 0
                 old=$(cat "$before")
+                setting=$(cat "${before%/*}/setting")
                 if [ -n "$old" ]; then
-                  set -- --add-config "retention.ms=$old"
+                  set -- --add-config "$setting=$old"
                 else
-                  set -- --delete-config retention.ms
+                  set -- --delete-config "$setting"
                 fi
                 "$BIN/kafka-configs.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
                   --entity-type topics --entity-name "$TOPIC" --alter "$@"
@@ -428,5 +493,5 @@ finally:
               channels: [oncall]
               severity: critical
               message: >-
-                The retention of topic '${{ parameters.topic }}' could not be restored and is still ${{ parameters.keep }}.
+                The ${{ is_tiered ? 'local ' : '' }}retention of topic '${{ parameters.topic }}' could not be restored and is still ${{ parameters.keep }}.
                 Restore it manually, or Kafka will keep deleting its records.

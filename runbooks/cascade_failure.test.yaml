@@ -209,8 +209,10 @@ cases:
   - case: a broker with an empty disk is not started, and the others are
     cluster: { brokers: { kafka1: { labels: { log_dirs: /var/lib/kafka } } } }
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
-    answers: [{ ssh: has-empty-directory }]
-    expect: { outcome: escalated, reason: replace_broker_disk, commands: [{ kafka2: start kafka }, { kafka3: start kafka }] }
+    table:
+      - { row: it is empty, answers: [{ kafka_storage: log_dirs, has_data: false }], expect: { reason: replace_broker_disk } }
+      - { row: it cannot be checked, answers: [{ kafka_storage: log_dirs, silent: true }], expect: { reason: may not have } }
+    expect: { outcome: escalated, commands: [{ kafka2: start kafka }, { kafka3: start kafka }] }
 
 cannot_be_walked:
   - { step: recover_brokers, on: skipped, because: it follows a probe that found a broker down }

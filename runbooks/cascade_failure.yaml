@@ -140,23 +140,16 @@ steps:
 
   - title: Recover the brokers
     steps:
-      # An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
+      # An empty broker could be elected as a leader, and the other replicas would then be truncated to match. A disk that
+      # cannot be checked may be empty too.
       - id: find_empty_disks
         title: Look for empty log directories
         when: down.exists(b, 'log_dirs' in b.labels)
-        probe:
-          targets: down.filter(b, 'log_dirs' in b.labels)
-          ssh:
-            command:
-              - sh
-              - -c
-              - 'set -f; IFS=,; for directory in $1; do [ -e "$directory/meta.properties" ] || ! ls -- "$directory" || exit 0; done; exit 1'
-              - has-empty-directory
-              - "${{ 'log_dirs' in target.labels ? target.labels.log_dirs : '' }}"
-        timeout: 20s
+        probe: { targets: "down.filter(b, 'log_dirs' in b.labels)", kafka_storage: {} }
+        timeout: 1m
       - title: Select the brokers with an empty disk, which are not started
         set:
-          empty: "steps.find_empty_disks.succeeded ? steps.find_empty_disks.results.filter(r, r.exit_status == 0).map(r, r.target) : []"
+          empty: "steps.find_empty_disks.succeeded ? steps.find_empty_disks.results.filter(r, r.problem != '' || !r.has_data).map(r, r.target) : []"
       - title: Select the combined nodes that a controller majority needs
         set:
           first: >-
@@ -214,8 +207,9 @@ steps:
       - title: No broker has an empty disk
         ensure: size(empty) == 0
         else: >-
-          ${{ empty }} of ${{ cluster.name }} were not started, because they have an empty log directory. Use runbook
-          replace_broker_disk. Brokers started: ${{ fallen }}
+          ${{ empty }} of ${{ cluster.name }} were not started, because they may not have their data:
+          ${{ steps.find_empty_disks.results.filter(r, r.target in empty).map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.details)) }}.
+          For an empty disk, use runbook replace_broker_disk. Brokers started: ${{ fallen }}
       - id: validate_cluster
         title: Wait until all brokers serve and all partitions are fully replicated
         wait:

@@ -13,7 +13,7 @@ cases:
 
   - case: a move to a missing broker is cancelled, and then its throttle is removed
     answers:
-      - { kafka: &stalled { reassigning: 1, stalled_moves: 1, moves: [orders-3], throttled: true } }
+      - { kafka: &stalled { reassigning: 1, stalled_moves: 1, stalled_partitions: [orders-3], moves: [orders-3], throttled: true } }
       - { kafka: { throttled: true }, from: 2m12s }
       - { kafka: { throttled: false }, from: 2m20s }
     expect:
@@ -24,6 +24,25 @@ cases:
   - case: a move without progress is cancelled
     answers: [{ kafka: { reassigning: 1, moves: [orders-3], move_backlog: 900 } }, { kafka: { reassigning: 0 }, from: 4m12s }]
     expect: { outcome: succeeded, commands: [{ kafka1: script }] }
+
+  - case: only the stuck move is cancelled, and the throttle stays for the others
+    table:
+      - row: its target is gone
+        answers:
+          - { kafka: { reassigning: 3, stalled_moves: 1, stalled_partitions: [pay-2], moves: [pay-0, pay-1, pay-2], throttled: true } }
+          - { kafka: &others { reassigning: 2, moves: [pay-0, pay-1], throttled: true }, from: 2m12s }
+      - row: it falls behind faster than the others advance
+        answers:
+          - { kafka: { reassigning: 3, moves: [pay-0, pay-1, pay-2], move_backlog: 300, move_backlogs: [pay-0 100, pay-1 100, pay-2 100] } }
+          - { kafka: { reassigning: 3, moves: [pay-0, pay-1, pay-2], move_backlog: 999, move_backlogs: [pay-0 9, pay-1 90, pay-2 900] }, from: 1m }
+          - { kafka: *others, from: 4m12s }
+    expect: { outcome: succeeded, avoids: [remove_throttles], notices: [{ says: ": pay-2. The other moves continue" }] }
+
+  - case: a new move does not make an older one look stuck
+    answers:
+      - { kafka: { reassigning: 1, moves: [pay-1], move_backlog: 100, move_backlogs: [pay-1 100] } }
+      - { kafka: { reassigning: 2, moves: [pay-0, pay-1], move_backlog: 950, move_backlogs: [pay-0 900, pay-1 50] }, from: 1m }
+    expect: { outcome: not_needed, commands: [] }
 
   - case: a move that makes progress is left alone
     answers:

@@ -33,6 +33,12 @@ define:
   is_stalled: brokers.exists(b, has_symptom(b, 'stalled_reassignment'))
   is_throttled: brokers.exists(b, has_symptom(b, 'throttled'))
   before: steps.check.results[0]
+  rest: steps.moves_end.results[0]
+  later: steps.check_progress.results[0]
+  # Each entry of move_backlogs is 'PARTITION BYTES'.
+  shrinking: >-
+    cel.bind(earlier, before.move_backlogs.map(e, e.split(' ')),
+    later.move_backlogs.map(l, l.split(' ')).filter(l, earlier.exists(e, e[0] == l[0] && int(l[1]) < int(e[1]))).map(l, l[0]))
   throttled: steps.check_throttles.results.filter(r, r.throttled).map(r, r.target)
 
 triggers:
@@ -75,6 +81,8 @@ steps:
     probe: &moves { targets: "live.slice(0, 1)", kafka: { ask: [replication, moves] } }
     timeout: 30s
 
+  - title: Select the moves whose target is gone
+    set: { stuck: before.stalled_partitions }
   - title: Are partitions being moved?
     if: before.reassigning > 0
     then:
@@ -87,15 +95,18 @@ steps:
             title: Measure the progress
             probe: *moves
             timeout: 30s
+          - title: Select the moves without progress
+            set: { stuck: "cel.bind(moving, shrinking, before.moves.filter(m, m in later.moves && !(m in moving)))" }
+          # Moves share the throttle, so one that waits for its turn is not stuck while the total shrinks.
           - title: Do they make progress?
-            if: steps.check_progress.results.all(r, r.reassigning < before.reassigning || r.move_backlog < before.move_backlog)
+            if: later.reassigning < before.reassigning || later.move_backlog < before.move_backlog || size(stuck) == 0
             then:
               - finish:
                   outcome: not_needed
                   severity: info
                   message: >-
-                    The reassignment in ${{ cluster.name }} makes progress: ${{ steps.check_progress.results[0].move_backlog }}
-                    bytes remain, down from ${{ before.move_backlog }}. No action taken.
+                    The reassignment in ${{ cluster.name }} makes progress: ${{ later.move_backlog }} bytes remain
+                    (${{ before.move_backlog }} before). No action taken.
       - id: allow_cancel
         title: Cancel the moves?
         approve:
@@ -103,7 +114,7 @@ steps:
             ${{ before.reassigning }} partitions of ${{ cluster.name }} are being moved, and ${{ before.stalled_moves > 0
             ? string(before.stalled_moves) + ' of them wait for a broker that is not alive'
             : 'the data to copy did not shrink within ' + string(parameters.window) + '. The throttle may be below the rate of writes' }}.
-            Cancel the moves of ${{ before.moves }}? They keep their original replicas, and the partial copies are deleted.
+            Cancel the moves of ${{ stuck }}? They keep their original replicas, and the partial copies are deleted. Any other move continues.
           from: [role:kafka_owner, role:sre]
           timeout: 30m
           on_timeout: refused
@@ -117,14 +128,22 @@ steps:
               sed 's/.*/{"version":1,"partitions":[&]}/' |
               "$BIN/kafka-reassign-partitions.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
                 --reassignment-json-file /dev/stdin --cancel --preserve-throttles
-          env: { MOVES: "${{ before.moves.join('\\n') }}", BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
+          env: { MOVES: "${{ stuck.join('\\n') }}", BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
           effect: moves_data
         require: quorum_is_up
         timeout: 5m
       - id: moves_end
         title: Wait until these moves have ended
-        wait: { targets: "live.slice(0, 1)", kafka: { ask: [replication] }, until: "!result.moves.exists(m, m in before.moves)" }
+        wait: { targets: "live.slice(0, 1)", kafka: { ask: [replication] }, until: "!stuck.exists(m, m in result.moves + result.stalled_partitions)" }
         timeout: 5m
+      - title: Do only the moves remain that were left alone?
+        if: rest.reassigning > 0 && rest.moves.all(m, m in before.moves && rest.stalled_moves == 0)
+        then:
+          - finish:
+              outcome: succeeded
+              message: >-
+                Cancelled moves in ${{ cluster.name }}: ${{ stuck.join(', ') }}. The other moves continue, and the throttles
+                stay: ${{ rest.moves.join(', ') }}.
 
   - id: check_throttles
     title: Look for throttles
@@ -169,5 +188,5 @@ steps:
   - finish:
       outcome: succeeded
       message: >-
-        No partition of ${{ cluster.name }} is being moved. Cancelled moves: ${{ before.reassigning > 0 ? before.moves.join(', ') : 'none' }}.
+        No partition of ${{ cluster.name }} is being moved. Cancelled moves: ${{ before.reassigning > 0 ? stuck.join(', ') : 'none' }}.
         Removed throttles: ${{ size(throttled) > 0 ? throttled.map(b, b.name).join(', ') : 'none' }}.

@@ -49,3 +49,56 @@ cases:
           - { kafka: { offline: 1, offline_partitions: [logs-0] }, from: 3m15s }
         expect: { reason: "still offline: [logs-0]" }
     expect: { outcome: escalated }
+
+  - case: the broker with the last copy returns, and no election is held
+    answers:
+      - kafka: &last_copy
+          offline: 1
+          offline_partitions: [orders-3]
+          election_plan: *plan
+          election_losses: *loss
+          last_copies: ["orders-3: the last in-sync copy is on broker 3"]
+          last_copy_brokers: [kafka3]
+        from: 1s
+      - { kafka: { offline: 0 }, from: 2m30s }
+    table:
+      - { row: it is down, timeline: [{ at: 1s, kill: kafka3 }], expect: { commands: [{ kafka3: start kafka }] } }
+      - { row: its directory is offline, timeline: [{ at: 1s, fail_directory: kafka3 }], expect: { commands: [{ kafka3: restart kafka }] } }
+      - { row: an operator has started it, timeline: [{ at: 1s, kill: kafka3 }, { at: 1m, start: kafka3 }], expect: { commands: [] } }
+    expect: { outcome: succeeded, avoids: [accept_loss], notices: [{ says: held no unclean election }] }
+
+  - case: the election is proposed if the last copy cannot return
+    answers: [{ kafka: *last_copy, from: 1s }]
+    people: { lin: { answer: never } }
+    table:
+      - { row: its disk is empty, timeline: [{ at: 1s, wipe: kafka3 }], expect: { commands: [] } }
+      - { row: its host is lost, timeline: [{ at: 1s, cut: kafka3 }], expect: { commands: [] } }
+      - { row: it is given up, parameters: { give_up: [kafka3] }, timeline: [{ at: 1s, kill: kafka3 }], expect: { commands: [] } }
+      - { row: the restart does not help, timeline: [{ at: 1s, fail_directory: kafka3 }], expect: { commands: [{ kafka3: restart kafka }] } }
+    expect: { path: [..., accept_loss, escalate] }
+
+  - case: no election is proposed while a broker that is down may return
+    answers: [{ kafka: *last_copy, from: 1s }]
+    timeline: [{ at: 1s, kill: kafka3 }]
+    table:
+      - { row: the start is denied, people: { ada: { answer: deny } }, expect: { commands: [], reason: give_up } }
+      - { row: no approver answers, people: { ada: { answer: never }, lin: { answer: never } }, expect: { commands: [] } }
+      - { row: its disk is emptied during the approval, timeline: [{ at: 1m, wipe: kafka3 }], expect: { commands: [] } }
+      - { row: its host is lost during the approval, timeline: [{ at: 1m, cut: kafka3 }], expect: { commands: [] } }
+      - { row: the quorum is lost, timeline: [{ at: 1m, kill: [controller1, controller2] }], expect: { commands: [] } }
+      - { row: the start fails, commands: [{ step: start_brokers, fails: always }] }
+      - { row: the start hangs, commands: [{ step: start_brokers, hangs: always }] }
+      - row: another broker fails
+        answers: [{ kafka: { offline: 1, offline_partitions: [logs-0], election_losses: *loss, last_copy_brokers: [kafka2] }, from: 1m }]
+        expect: { reason: another broker has failed }
+    expect: { outcome: escalated, avoids: [accept_loss] }
+
+  - case: no election is proposed while an offline directory may return
+    answers: [{ kafka: *last_copy, from: 1s }]
+    timeline: [{ at: 1s, fail_directory: kafka3 }]
+    table:
+      - { row: the broker hangs, timeline: [{ at: 1m, hang: kafka3 }], expect: { commands: [] } }
+      - { row: the quorum is lost, timeline: [{ at: 1m, kill: [controller1, controller2] }], expect: { commands: [] } }
+      - { row: the restart fails, commands: [{ step: restart_brokers, fails: always }] }
+      - { row: the restart hangs, commands: [{ step: restart_brokers, hangs: always }] }
+    expect: { outcome: escalated, avoids: [accept_loss], reason: the last in-sync copy is on broker 3 }

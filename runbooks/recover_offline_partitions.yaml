@@ -1,17 +1,18 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 runbook: recover_offline_partitions
-title: Bring offline partitions back by an unclean election, which loses records
+title: Bring offline partitions back, by an unclean election as the last resort
 severity: critical
 owner: kafka-platform
 description: |
-  A partition is offline when all of its in-sync replicas are gone. If one of their brokers can return with its disk,
-  start it instead: that loses nothing.
+  A partition is offline when all of its in-sync replicas are gone. If the broker with the last in-sync copy still has
+  its data, the runbook first starts or restarts that broker, which loses nothing.
 
   Otherwise a replica that is out of sync must lead, and the records that it lacks are lost. Two approvers see the loss of
   each partition first. The election covers only those partitions, and unclean.leader.election.enable stays as it is.
 
 parameters:
   offline_for: { type: duration, default: 2m, description: How long the trigger waits }
+  give_up: { type: list, default: [], description: "The names of brokers whose copies cannot return, and that are not to be started" }
 
 settings:
   kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
@@ -25,7 +26,13 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
+  first: steps.locate.results[0]
   before: steps.assess.results[0]
+  has_returned: steps.allow_return.succeeded
+  returned: intact.map(b, b.name).join(', ')
+  disks: >-
+    !steps.read_disks.succeeded ? ''
+    : steps.read_disks.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.details)).join('; ')
   after: steps.assess_again.results[0]
 
 triggers:
@@ -42,12 +49,16 @@ deadline: 2h
 locks: [cluster]
 
 properties:
+  - before: { first: [allow_return, read_disks_again], then: start_brokers }
+  - before: { first: [allow_return, read_disks_again], then: restart_brokers }
   - before: { first: accept_loss, then: elect }
   - before: { first: assess_again, then: elect }
   - never: { step: elect, unless: quorum_is_up }
   - every_path: { notifies: oncall, unless: not_needed }
   - every_path: { ends_within: 2h5m }
   - possible: { ends: succeeded }
+assume:
+  nodes: { ensemble: 1, controllers: 1 }   # the steps ask only whether they have a quorum
 
 report_to: [oncall]
 if_failed: escalate
@@ -63,27 +74,114 @@ steps:
     ensure: steps.check.results.exists(r, r.serving)
   - title: Select the broker to ask
     set: { asked: "[steps.check.results.sortBy(r, r.problem != '')[0].target]" }
+  - id: locate
+    title: Find the last in-sync copies of the offline partitions
+    probe: &assessment { targets: asked, kafka: { ask: [replication, election] } }
+    timeout: 1m
+  - title: Select their brokers
+    set:
+      located: first.last_copy_brokers
+      holders: brokers.filter(b, b.name in first.last_copy_brokers && !(b.name in parameters.give_up))
+  - id: read_disks
+    title: Read the log directories of these brokers
+    when: size(holders) > 0
+    probe: { targets: holders, kafka_storage: {} }
+    timeout: 1m
+  # An empty broker would lead, and the other replicas would be truncated to match.
+  - title: Select the brokers that have their data
+    set:
+      intact: "steps.read_disks.succeeded ? steps.read_disks.results.filter(r, r.problem == '' && r.has_data).map(r, r.target) : []"
+
+  - title: Can a last copy return?
+    if: size(intact) > 0
+    then:
+      - id: allow_return
+        title: Start or restart the brokers with the last copies?
+        approve:
+          message: |
+            Offline partitions in ${{ cluster.name }}: ${{ first.offline }}.
+            ${{ first.last_copies.join('\n') }}
+            ${{ disks }}
+            Start ${{ intact }}, or restart those that are running, one at a time? That can bring the partitions back without losing records.
+          from: [role:kafka_owner, role:sre]
+          timeout: 30m
+          on_timeout: refused
+          channels: [oncall]
+        if_failed: &not_back
+          escalate: >-
+            No election was held in ${{ cluster.name }}, because the last in-sync copies may still return:
+            ${{ first.last_copies }}. Stopped at ${{ run.step }}: ${{ run.reason }}. Repair and start ${{ intact }}. To give up a
+            broker's copies, run this runbook with --param give_up=NAME.
+      - id: read_disks_again
+        title: Read their log directories after the approval
+        probe: { targets: intact, kafka_storage: {} }
+        timeout: 1m
+      - title: They still have their data
+        ensure: steps.read_disks_again.results.all(r, r.has_data)
+      - id: check_holders
+        title: Check these brokers
+        probe: { targets: intact, kafka: { ask: [replication] } }
+        timeout: 30s
+      - title: Select those that are down, and those with an offline log directory
+        set:
+          down: steps.check_holders.results.filter(r, !r.answered).map(r, r.target)
+          broken: steps.check_holders.results.filter(r, r.answered && r.offline_replicas > 0).map(r, r.target)
+      - id: start_brokers
+        title: Start the brokers that are down
+        when: size(down) > 0
+        run: { targets: down, service: kafka, do: start }
+        require: quorum_is_up
+        timeout: 30m                       # a broker recovers its logs first
+        verify: &serves { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
+        if_refused: *not_back
+        if_failed: *not_back
+      - id: restart_brokers
+        title: Restart the brokers with an offline log directory
+        when: size(broken) > 0
+        run: { targets: broken, service: kafka, do: restart }
+        require: quorum_is_up && (!broken.exists(b, b in controllers) || size(controllers.filter(n, n.serving)) > quorum(controllers))
+        timeout: 30m
+        verify: *serves
+        if_refused: *not_back
+        if_failed: *not_back
+      - id: leaders_return
+        title: Wait until their partitions have a leader
+        wait: { targets: asked, kafka: { ask: [replication] }, until: result.offline == 0 }
+        timeout: 2m
+        if_timed_out: continue
+
   - id: assess
     title: Find the offline partitions and their remaining replicas
-    probe: &assessment { targets: asked, kafka: { ask: [replication, election] } }
+    probe: *assessment
     timeout: 1m
   - title: Does every partition have a leader?
     if: size(before.offline_partitions) == 0
     then:
+      - when: has_returned
+        finish:
+          outcome: succeeded
+          message: >-
+            Every partition of ${{ cluster.name }} has a leader again, and this run held no unclean election. Check the disks
+            and logs of ${{ returned }} for the cause.
       - finish: &online { outcome: not_needed, message: every partition has a leader }
+  - title: No last copy is on another broker now
+    ensure: before.last_copy_brokers.all(name, name in located)
+    else: "No election was held in ${{ cluster.name }}, because another broker has failed: ${{ before.last_copies }}. Run this runbook again."
   - title: An offline partition has a live replica
     ensure: size(before.election_losses) > 0
     else: >-
-      No action taken on ${{ cluster.name }}: no live broker has a replica of ${{ before.unrecoverable_partitions }}. Start
-      their broker. If its disk is lost, runbook replace_broker_disk brings them back empty.
+      No election was held in ${{ cluster.name }}: no live broker has a replica of ${{ before.unrecoverable_partitions }}.
+      Start their broker. If its disk is lost, runbook replace_broker_disk brings them back empty.
+      ${{ before.last_copies }} ${{ disks }}
   - id: accept_loss
     title: Elect replicas that are out of sync, and lose records?
     approve:
       message: |
-        Offline partitions in ${{ cluster.name }}: ${{ before.offline }}. An unclean election brings these back, and loses acknowledged records for good:
+        Offline partitions in ${{ cluster.name }}: ${{ before.offline }}. ${{ has_returned ? 'Starting or restarting ' + returned + ' did not bring them back.' : 'No broker was started or restarted.' }} ${{ disks }}
+        ${{ before.last_copies.join('\n') }}
+        If such a broker can return with its disk, deny this, repair it and restart it: that loses nothing.
+        An unclean election brings these partitions back, and loses acknowledged records for good:
         ${{ before.election_losses.join('\n') }}
-        If a broker with an in-sync replica can return with its disk, deny this and start it: that loses nothing.
-        Brokers with a problem: ${{ problems(steps.check.results) }}
       from: [role:kafka_owner, role:sre]
       needed: 2
       timeout: 30m
@@ -98,9 +196,9 @@ steps:
     then:
       - finish: *online
   - title: The loss is the one that was approved
-    ensure: after.election_plan == before.election_plan && after.election_losses == before.election_losses
+    ensure: after.election_plan == before.election_plan && after.election_losses + after.last_copies == before.election_losses + before.last_copies
     else: >-
-      No action taken on ${{ cluster.name }}: the offline partitions or their replicas changed during the approval. Run
+      No election was held in ${{ cluster.name }}: the offline partitions or their replicas changed during the approval. Run
       this runbook again to see the current loss.
   - id: elect
     title: Hold the unclean election

@@ -5,7 +5,6 @@ given:
   cluster: { brokers: 3, controllers: 3 }
   parameters: { node: kafka3, catch_up: 10m }
   timeline: [{ at: 1s, wipe: kafka3 }]
-  answers: [{ ssh: has-empty-directory, stdout: "/dev/sdb 2.0T 28K 2.0T 1% /var/lib/kafka" }]
   people: { ada: { roles: sre, after: 2m }, lin: { roles: kafka_owner, after: 3m } }
   durations: { start_broker: 20s, stop_broker: 10s, catch_up: 20s, election: 500ms, command: 500ms, probe: 10ms, notice: 200ms }
   start: { at: 30s }
@@ -38,7 +37,8 @@ cases:
         answers: [{ kafka: { offline: 1, offline_partitions: [orders-3], election_losses: ["orders-3: broker 2 has a copy"] } }]
         expect: { reason: Run recover_offline_partitions first }
       - { row: if a partition goes offline during the approval, answers: [{ kafka: { offline: 1 }, from: 1m }] }
-      - { row: if it has its data, answers: [{ ssh: has-empty-directory, exit_status: 1, from: 1s }], expect: { reason: restart_service } }
+      - { row: if it has its data, answers: [{ kafka_storage: log_dirs, has_data: true }], expect: { reason: restart_service } }
+      - { row: if its disk cannot be checked, answers: [{ kafka_storage: log_dirs, silent: true }], expect: { reason: timed out } }
       - { row: if it is unknown, parameters: { node: kafka9 } }
       - { row: while another broker is down, timeline: [{ at: 2s, kill: kafka1 }] }
       - { row: while it is still listed, answers: [{ kafka: { registered: true }, on: kafka3 }] }

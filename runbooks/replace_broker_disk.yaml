@@ -71,28 +71,13 @@ steps:
       - finish: { outcome: not_needed, message: the broker is running }
   - id: read_disks
     title: Read its log directories
-    probe:
-      targets: broker
-      ssh:
-        command:
-          - sh
-          - -c
-          - |
-            # shellcheck disable=SC2086 # $1 is split at its commas.
-            set -f; IFS=,; status=1
-            for directory in $1; do
-              ls -- "$directory" >/dev/null || exit 2
-              [ -e "$directory/meta.properties" ] || { df -Ph -- "$directory"; status=0; }
-            done
-            exit "$status"
-          - has-empty-directory            # exit 0: one is empty; 1: none is; other: unknown
-          - ${{ log_dirs }}
-    timeout: 20s
+    probe: { targets: broker, kafka_storage: { directories: "${{ log_dirs }}" } }
+    timeout: 1m
   - title: A log directory is empty
-    ensure: steps.read_disks.results.all(r, r.exit_status == 0)
-    else: >-
-      No action taken on ${{ parameters.node }}: its log directories have their data, or cannot be read. Use runbook
-      restart_service to start it. ${{ steps.read_disks.results[0].stderr }}
+    ensure: steps.read_disks.results.all(r, !r.has_data)
+    else: "No action taken on ${{ parameters.node }}: its log directories have their data. Use runbook restart_service to start it."
+    if_unknown:
+      escalate: "No action taken on ${{ parameters.node }}: ${{ steps.read_disks.results[0].problem }}"
   - title: The other brokers and the quorum are up
     ensure: size(others) > 0 && others.all(b, b.serving) && quorum_is_up
   # Until its session has expired, the cluster counts the broker as the leader of its partitions.
@@ -129,7 +114,7 @@ steps:
     approve:
       message: |
         ${{ parameters.node }} of ${{ cluster.name }} has an empty log directory. A disk that is not mounted looks the same, so check the file system:
-        ${{ steps.read_disks.results[0].stdout }}
+        ${{ steps.read_disks.results[0].details }}
         Start the broker on it? It then copies its replicas from the other brokers, without a throttle.
       from: [role:sre]
       timeout: 30m

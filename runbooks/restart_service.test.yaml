@@ -327,8 +327,10 @@ cases:
     cluster: { brokers: { kafka2: { labels: { log_dirs: /var/lib/kafka } } } }
     parameters: { node: kafka2 }
     timeline: [{ at: 1s, kill: kafka2 }]
-    answers: [{ ssh: has-empty-directory }]
-    expect: { outcome: escalated, reason: replace_broker_disk, avoids: [start_broker] }
+    table:
+      - { row: it is empty, answers: [{ kafka_storage: log_dirs, has_data: false }], expect: { reason: replace_broker_disk } }
+      - { row: it cannot be checked, answers: [{ kafka_storage: log_dirs, silent: true }], expect: { reason: may not have } }
+    expect: { outcome: escalated, avoids: [start_broker] }
 
   - case: a broker that no longer accepts connections
     parameters: { node: kafka2 }

@@ -119,7 +119,7 @@ steps:
       - id: look_at_member
         title: Read its state and its disk
         probe: { targets: member, expect_targets: 1, zookeeper: { ask: [srvr, disk_epoch] } }
-        timeout: 10s
+        timeout: 1m
       - title: Is the member serving?
         if: steps.look_at_member.results.all(r, r.serving)
         then: &healthy
@@ -294,19 +294,13 @@ steps:
       - id: find_empty_disks
         title: Look for empty log directories
         when: broker.exists(b, 'log_dirs' in b.labels)
-        probe:
-          targets: broker.filter(b, 'log_dirs' in b.labels)
-          ssh:
-            command:
-              - sh
-              - -c
-              - 'set -f; IFS=,; for directory in $1; do [ -e "$directory/meta.properties" ] || ! ls -- "$directory" || exit 0; done; exit 1'
-              - has-empty-directory
-              - "${{ 'log_dirs' in target.labels ? target.labels.log_dirs : '' }}"
-        timeout: 20s
+        probe: { targets: "broker.filter(b, 'log_dirs' in b.labels)", kafka_storage: {} }
+        timeout: 1m
       - title: The broker has its data
-        ensure: "!steps.find_empty_disks.succeeded || steps.find_empty_disks.results.all(r, r.exit_status == 1)"
+        ensure: "!steps.find_empty_disks.succeeded || steps.find_empty_disks.results.all(r, r.has_data)"
         else: "${{ broker }} was not started: it has an empty log directory. Use runbook replace_broker_disk."
+        if_unknown:
+          escalate: "${{ broker }} was not started, because it may not have its data: ${{ problems(steps.find_empty_disks.results) }}"
       # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
       - id: session_expires
         title: Wait until the cluster no longer lists the broker

@@ -198,8 +198,10 @@ cases:
   - case: a broker with an empty disk is not started
     cluster: { brokers: { kafka2: { labels: { log_dirs: /var/lib/kafka } } } }
     timeline: [{ at: 1s, kill: kafka2 }]
-    answers: [{ ssh: has-empty-directory }]
-    expect: { outcome: escalated, reason: replace_broker_disk, commands: [] }
+    table:
+      - { row: it is empty, answers: [{ kafka_storage: log_dirs, has_data: false }], expect: { reason: replace_broker_disk } }
+      - { row: it cannot be checked, answers: [{ kafka_storage: log_dirs, silent: true }], expect: { reason: may not have } }
+    expect: { outcome: escalated, commands: [] }
 
 cannot_be_walked:
   - { step: complaints, on: refused, because: "without brokers, the step look is refused first" }

@@ -142,19 +142,13 @@ steps:
       - id: find_empty_disks
         title: Look for empty log directories
         when: missed.exists(b, 'log_dirs' in b.labels)
-        probe:
-          targets: missed.filter(b, 'log_dirs' in b.labels)
-          ssh:
-            command:
-              - sh
-              - -c
-              - 'set -f; IFS=,; for directory in $1; do [ -e "$directory/meta.properties" ] || ! ls -- "$directory" || exit 0; done; exit 1'
-              - has-empty-directory
-              - "${{ 'log_dirs' in target.labels ? target.labels.log_dirs : '' }}"
-        timeout: 20s
+        probe: { targets: "missed.filter(b, 'log_dirs' in b.labels)", kafka_storage: {} }
+        timeout: 1m
       - title: The broker has its data
-        ensure: "!steps.find_empty_disks.succeeded || steps.find_empty_disks.results.all(r, r.exit_status == 1)"
+        ensure: "!steps.find_empty_disks.succeeded || steps.find_empty_disks.results.all(r, r.has_data)"
         else: "${{ missed }} was not started: it has an empty log directory. Use runbook replace_broker_disk."
+        if_unknown:
+          escalate: "${{ missed }} was not started, because it may not have its data: ${{ problems(steps.find_empty_disks.results) }}"
       - id: keep_evidence
         title: Save diagnostics before the start
         run:

@@ -90,7 +90,7 @@ steps:
       - id: probe_members
         title: Read the state and the disk of each member
         probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
-        timeout: 10s
+        timeout: 1m
       - id: probe_retired
         title: Connect to the lost hosts
         probe: &connect { targets: retired, tcp: { port: main } }
@@ -239,7 +239,7 @@ steps:
       - id: probe_members_again
         title: Read the state and the disk of each member again
         probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
-        timeout: 10s
+        timeout: 1m
       - title: Still no retired host answers
         ensure: size(answering_now) == 0
         else: >-

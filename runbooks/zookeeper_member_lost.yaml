@@ -56,7 +56,7 @@ steps:
   - id: look
     title: Read the state and the disk of each member
     probe: &read_disks { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch, cluster_id] } }
-    timeout: 10s
+    timeout: 1m
     if_failed: fail
   - title: Is the name wrong?
     if: size(lost) != 1
@@ -99,7 +99,7 @@ steps:
       - id: look_again
         title: Read the disks after the approval
         probe: *read_disks
-        timeout: 10s
+        timeout: 1m
       - title: Has the member recovered on its own?
         if: members_now.exists(r, is_member && r.serving)
         then:

@@ -80,7 +80,7 @@ steps:
   - id: look
     title: Read the state and the disk of each member
     probe: &read_disks { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
-    timeout: 10s
+    timeout: 1m
     if_failed: fail
   - title: Does the ensemble have its quorum?
     if: size(members.filter(r, r.target.voter && r.serving)) >= quorum(ensemble)
@@ -106,7 +106,7 @@ steps:
       - id: look_once_more
         title: Read the disks a second time
         probe: *read_disks
-        timeout: 10s
+        timeout: 1m
       - title: Both readings find a majority with data
         ensure: size(members.filter(r, r.target.voter && is_still_intact)) >= quorum(ensemble)
       - id: start_members
@@ -166,7 +166,7 @@ steps:
   - id: look_again
     title: Read the disks after the approval
     probe: *read_disks
-    timeout: 10s
+    timeout: 1m
   # If there is a quorum now, it formed without the data or an operator repaired it.
   - title: Nothing changed during the approval
     ensure: >-

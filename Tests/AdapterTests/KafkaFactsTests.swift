@@ -67,7 +67,7 @@ import Testing
                     "offline_replicas": .int(0), "lagging_replicas": .int(index == 0 ? 1 : 0), "problem": .string(""),
                     "hosted_replicas": .int(2), "registered": .bool(true), "single_replica_topics": .strings([]),
                     "offline_partitions": .strings([]), "displaced_leaders": .int(0), "moves": .strings([]),
-                    "stalled_moves": .int(0),
+                    "stalled_moves": .int(0), "stalled_partitions": .strings([]),
                 ]
             )
             // Every reported fact is a field that expressions can use.
@@ -99,6 +99,26 @@ import Testing
         #expect(facts["exited"] == .bool(false))
         #expect(facts["hanging_transactions"] == nil && facts["move_backlog"] == nil)
         #expect(facts.problemText.contains("DescribeProducers: the broker supports no version"))
+    }
+
+    @Test func `only stalled moves are listed as stalled, and a last copy is named as it is configured`() async throws {
+        var scene = Self.scene
+        scene.topics["pay"] = [
+            .init(leader: 2, replicas: [2, 1], inSync: [2]), .init(leader: 2, replicas: [2, 4], inSync: [2]),
+            .init(leader: -1, replicas: [4]),
+        ]
+        scene.topics["pay"]?[0].adding = [1]
+        scene.topics["pay"]?[1].adding = [4]
+        scene.minInSync["pay"] = 1
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
+        defer { stage.stop() }
+        var inventory = Self.inventory(stage)
+        var lost = Node(name: "lost", host: "127.0.0.1", roles: ["kafka_broker"])
+        lost.id = 4
+        inventory.nodes.append(lost)
+        let facts = try await self.probe(inventory, [.replication, .election])[0].facts
+        #expect(facts["moves"] == .strings(["pay-0", "pay-1"]) && facts["stalled_partitions"] == .strings(["pay-1"]))
+        #expect(facts["last_copy_brokers"] == .strings(["lost"]))
     }
 
     @Test func `the other brokers are asked once about all brokers that refuse connections`() async throws {

@@ -18,6 +18,9 @@ import Testing
         scene.minInSync["orders"] = 2
         // This topic has no redundancy, whichever broker stops.
         scene.topics["alone"] = [.init(leader: 3, replicas: [3])]
+        // This one is offline, so it refuses writes already.
+        scene.topics["offline"] = [.init(leader: -1, replicas: [1, 2], inSync: [1])]
+        scene.minInSync["offline"] = 1
         return scene
     }
 

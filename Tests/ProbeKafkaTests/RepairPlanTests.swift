@@ -94,6 +94,22 @@ import Testing
 
     // MARK: Elections
 
+    @Test func `the brokers with the last in-sync copies are named`() {
+        var view = Self.view(alive: [2, 3], [[1, 3], [4, 3, 5], [2, 3]])
+        // The view lists the partitions in reverse.
+        (view.topics[0].partitions[0].leader, view.topics[0].partitions[0].offlineReplicas) = (-1, [2])
+        view.topics[0].partitions[1].inSyncIDs = []
+        let plan = ElectionPlan(view)
+        #expect(plan.lastCopyBrokers == [1, 2, 4, 5])
+        #expect(
+            plan.lastCopies == [
+                "t-0: the last in-sync copy is on broker 1 (not alive)",
+                "t-1: the last in-sync copy may be on broker 4 (not alive) and broker 5 (not alive)",
+                "t-2: the last in-sync copy is on broker 2 (log directory offline)",
+            ]
+        )
+    }
+
     @Test func `an election covers the offline partitions that have a live replica`() {
         var view = Self.view(alive: [2, 3], [[1, 3, 2], [2, 1], [1], [1, 2]])
         // The view lists the partitions in reverse. The only live replica of t-3 is in a failed directory.

@@ -25,6 +25,25 @@ import Testing
         )
     }
 
+    // MARK: Scenarios of released versions
+
+    @Test(arguments: [(0, false), (1, true), (2, false)])
+    func `an answer to the former disk script still decides whether a broker starts`(status: Int, starts: Bool) throws {
+        let text = """
+            scenario: released
+            cluster: { controllers: 3, brokers: { kafka1: { labels: { log_dirs: /data } }, kafka2: {}, kafka3: {} } }
+            timeline: [{ at: 1s, kill: [kafka1, kafka2] }]
+            answers: [{ ssh: has-empty-directory, exit_status: \(status) }]
+            start: { at: 10s }
+            """
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan("cascade_failure"),
+            in: SimulationFixture.scenario(text: text),
+            seed: 1
+        )
+        #expect(result.commands == (starts ? ["kafka1: start kafka"] : []) + ["kafka2: start kafka"])
+    }
+
     // MARK: Rolling restart
 
     private static func roll(_ changes: [(String, String)] = [], seed: UInt64 = 1) throws -> SimulationResult {

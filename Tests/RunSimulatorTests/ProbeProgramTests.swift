@@ -80,16 +80,15 @@ import Testing
         ),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/,/nowhere", "101"], status: 2, says: ""),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["", "101"], status: 2, says: ""),
-        .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["orders", ".", "0"]),
         .healthChecks(
             "broker_disk_full",
             "topic-is-there",
             "orders\\nclicks",
             1,
-            ["clicks", ".", "0"],
+            ["clicks", ".", "0", "0"],
             says: "no partition"
         ),
-        .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["clicks", ".", "101"]),
+        .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["clicks", ".", "101", "0"]),
         .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 1, ["order"], says: "no topic 'order'"),
         .healthChecks(
             "broker_disk_full",
@@ -112,7 +111,7 @@ import Testing
     @Test(arguments: cases)
     func `a probe script returns what its runbook expects`(one: Case) throws {
         try Self.withFolder { directory in
-            for name in ["kafka-topics", "kafka-consumer-groups"] {
+            for name in ["kafka-topics", "kafka-configs", "kafka-consumer-groups"] {
                 try Self.write("#!/bin/sh\nprintf '\(one.prints)\\n'\n", directory, "\(name).sh")
             }
             for partition in ["orders-12", "clicks-eu-0"] {
@@ -122,6 +121,59 @@ import Testing
             let (status, output) = try Self.run(one.runbook, one.program, arguments, in: directory)
             #expect(status == one.status, "\(output)")
             #expect(one.says.isEmpty || output.contains(one.says), "\(output)")
+        }
+    }
+
+    // The disk needs 60 KiB, and each of the two segments has 40 KiB.
+    @Test(arguments: [
+        ("touch -d 2020-01-01 *.log", "", 0, "would free 80 KiB on /data, and 60 KiB are needed"),
+        ("touch -d 2020-01-01 0.log", "", 1, "would free 40 KiB"),
+        ("touch -d 2020-01-01 1.log", "", 1, "would free 0 KiB"),
+        (#"printf '\0\0\1\0\0\0\0\0\0\0\0\1' | tee 0.timeindex >1.timeindex"#, "", 0, "would free 80 KiB"),
+        ("touch -d 2020-01-01 *.log", "cleanup.policy=compact", 1, "is compacted"),
+        ("touch -d 2020-01-01 *.log", "cleanup.policy=compact,delete", 0, "would free 80 KiB"),
+        ("touch -d 2020-01-01 *.log", "remote.storage.enable=true", 0, "tiered storage"),
+    ])
+    func `a deletion must free enough space`(ageing: String, setting: String, status: Int, says: String) throws {
+        try Self.withFolder { directory in
+            try Self.write("#!/bin/sh\necho orders\n", directory, "kafka-topics.sh")
+            try Self.write("#!/bin/sh\necho '  \(setting) sensitive=false'\n", directory, "kafka-configs.sh")
+            let setup = """
+                df() { echo heading; echo '/dev/sdb 1000 900 100 90% /data'; }
+                mkdir orders-0
+                (cd orders-0; head -c 40960 /dev/urandom | tee 0.log >1.log; \(ageing))
+                cp -a orders-0 orders-eu-0
+
+                """
+            let script = try setup + Self.text(of: "topic-is-there", in: "broker_disk_full")
+            let result = try Self.run(
+                ["-c", script, "sh", ".", "b:1", "", "orders", ".", "85", "3600000"],
+                in: directory
+            )
+            #expect(Int(result.status) == status && result.output.contains(says), "\(result)")
+        }
+    }
+
+    @Test(arguments: [
+        ("tiered storage", "local.retention.ms=5\nlocal.retention.ms=60\n"), ("not yet tiered", ""),
+    ])
+    func `only the local retention of a tiered topic is lowered and restored`(shown: String, changes: String) throws {
+        let plan = try SimulationFixture.plan("broker_disk_full")
+        try Self.withFolder { directory in
+            let tool = #"""
+                #!/bin/sh
+                for last; do :; done
+                [ "$last" = --describe ] || exec echo "$last"
+                printf '  %s sensitive=false\n' local.retention.ms=60 remote.storage.enable=true retention.ms=900
+                """#
+            try Self.write(tool, directory, "kafka-configs.sh")
+            var output = ""
+            for (_, state) in plan.states where state.step == "let_records_go" || state.step == "set_retention_back" {
+                guard case .run(let action) = state.action, case .script(let text, _) = action.command else { continue }
+                let variables = "HOME=$PWD RUN=1 BIN=. SERVER=b:1 CONFIG= TOPIC=orders KEEP=5 APPROVED='\(shown)'\n"
+                output += try Self.run(["-c", variables + text], in: directory).output
+            }
+            #expect(output == changes)
         }
     }
 

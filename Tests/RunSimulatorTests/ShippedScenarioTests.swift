@@ -92,6 +92,6 @@ import Testing
         #expect(result.commands == [])
         #expect(result.text.contains("the state of some members is unknown"))
         // The probe runs into its timeout, because no node answers.
-        #expect(try #require(result.duration).isAbout(seconds: 10))
+        #expect(try #require(result.duration).isAbout(seconds: 60))
     }
 }

@@ -77,6 +77,7 @@ package final class LabBroker: Sendable {
             )
         }
         let storage = LogDirectories(setting: setting)
+        storage.format()
         storage.createPartitions()
         let failed = storage.failed(besides: [])
         guard failed.isEmpty || failed.count < setting.logDirectories.count else {

@@ -7,6 +7,15 @@ internal import Foundation
 struct LogDirectories {
     let setting: StandInSetting
 
+    /// Writes `meta.properties` into each directory that lacks it.
+    func format() {
+        let text = "version=1\ncluster.id=\(self.setting.clusterID)\nnode.id=\(self.setting.id)\n"
+        for path in self.setting.logDirectories.map({ "\($0)/meta.properties" }) where access(path, F_OK) != 0 {
+            // A directory that takes no write is reported by `failed`.
+            try? text.write(toFile: path, atomically: true, encoding: .utf8)
+        }
+    }
+
     func createPartitions() {
         guard !self.setting.logDirectories.isEmpty else {
             return

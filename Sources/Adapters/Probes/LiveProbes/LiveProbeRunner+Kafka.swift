@@ -62,6 +62,10 @@ extension LiveProbeRunner {
         early.cancel()
         var facts = report.facts
         facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
+        facts["last_copy_brokers"] = report.lastCopyBrokers.map { ids in
+            let holders = ids.compactMap { id in inventory.nodes.first { $0.has(.kafkaBroker) && $0.id == Int(id) } }
+            return .strings(holders.map(\.name.text))
+        }
         let isRefused = report.answered == false
         if isBroker, report.isSilent || isRefused && asksProcess {
             let testimony = await self.testimony(about: node, in: inventory, witnessTime)
@@ -195,6 +199,8 @@ extension KafkaReport {
         facts["moves"] = self.moves.map { .strings($0) }
         facts["stalled_moves"] = self.stalledMoves.map { .int(Int64($0)) }
         facts["move_backlog"] = self.moveBacklog.map { .int($0) }
+        facts["stalled_partitions"] = self.stalledPartitions.map { .strings($0) }
+        facts["move_backlogs"] = self.moveBacklogs.map { .strings($0) }
         facts["throttled"] = self.throttled.map { .bool($0) }
         facts["hanging_transactions"] = self.hangingTransactions.map { .strings($0) }
         facts["drain_plan"] = self.drainPlan.map { .string($0) }
@@ -203,6 +209,7 @@ extension KafkaReport {
         facts["election_plan"] = self.electionPlan.map { .string($0) }
         facts["election_losses"] = self.electionLosses.map { .strings($0) }
         facts["unrecoverable_partitions"] = self.unrecoverablePartitions.map { .strings($0) }
+        facts["last_copies"] = self.lastCopies.map { .strings($0) }
         facts["lag_seconds"] = self.lagSeconds.map { .int($0) }
         facts["lag_messages"] = self.lagMessages.map { .int($0) }
         facts["lag_group"] = self.lagGroup.map { .string($0) }

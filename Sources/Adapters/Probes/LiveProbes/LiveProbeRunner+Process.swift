@@ -58,7 +58,7 @@ extension LiveProbeRunner {
         return Self.masking(self.secrets.all, in: await self.ask(revealing: .ssh(words), of: node, in: inventory, left))
     }
 
-    private static func failure(_ facts: [String: Fact]) -> String {
+    static func failure(_ facts: [String: Fact]) -> String {
         guard case .int(let status) = facts["exit_status"], case .string(let errors) = facts["stderr"] else {
             return if case .string(let problem) = facts["problem"] { problem } else { "no answer" }
         }

@@ -10,6 +10,10 @@ import RunVocabulary
 
 /// Probes that run a command on the node.
 extension LiveProbeRunner {
+    private static let diskRetryDelay = Duration.seconds(1)
+    /// The time that must be left for a second reading of a disk.
+    private static let diskRetryMinimum = Duration.seconds(10)
+
     /// Runs `words`; a first word that begins with `#!` is a script, and the other words are its arguments.
     func askSSH(_ words: [String], of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
         var command = words.map { ShellWord($0) }
@@ -40,7 +44,22 @@ extension LiveProbeRunner {
         }
     }
 
+    /// Reads a member's disk, and repeats a failed reading once if enough time is left.
+    ///
+    /// A busy host may drop a connection, or fail to start a process.
     func readDisk(of node: Node, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
+        let deadline = ContinuousClock.now + timeout.duration
+        let first = await self.readDiskOnce(of: node, timeout)
+        let left = ContinuousClock.now.duration(to: deadline) - Self.diskRetryDelay
+        guard case .unknown = first.verdict, left >= Self.diskRetryMinimum,
+            (try? await Task.sleep(for: Self.diskRetryDelay)) != nil
+        else {
+            return first
+        }
+        return await self.readDiskOnce(of: node, Milliseconds(left))
+    }
+
+    private func readDiskOnce(of node: Node, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
         guard let data = node.dataDir else {
             return .unknown("\(node.name) has no data_dir in the configuration")
         }

@@ -70,11 +70,16 @@ extension KafkaProbe {
             report.drainObstacles = Array(plan.obstacles.prefix(KafkaReport.listLimit))
         }
         if questions.contains(.moves), let adding {
-            report.moveBacklog = report.value(of: await self.backlog(of: adding, crossCheck))
+            let backlogs = report.value(of: await self.backlogs(of: adding, crossCheck))
+            report.moveBacklog = backlogs?.values.reduce(Int64(0)) { $0 + min($1, .max - $0) }
+            report.moveBacklogs = backlogs?.sorted { $0.key < $1.key }.prefix(KafkaReport.listLimit)
+                .map { "\($0.key.text) \($0.value)" }
         }
         report.hangingTransactions = report.value(of: await hanging)
         report.electionPlan = election?.json
         report.unrecoverablePartitions = election?.unrecoverable.prefix(KafkaReport.listLimit).map(\.text)
+        report.lastCopies = election?.lastCopies
+        report.lastCopyBrokers = election?.lastCopyBrokers.sorted()
         report.electionLosses = report.value(of: await losses)
         switch await settings {
         case .success(let minimums): report.count(wanted, minimums: minimums, for: questions)
@@ -196,7 +201,9 @@ extension KafkaReport {
         self.offlinePartitions = view.partitions(where: \.isOffline).sorted().prefix(Self.listLimit).map(\.text)
         self.moves = adding?.keys.sorted().prefix(Self.listLimit).map(\.text)
         let alive = view.ids
-        self.stalledMoves = adding?.values.count { !alive.isSuperset(of: $0) }
+        let stalled = adding?.filter { !alive.isSuperset(of: $0.value) }
+        self.stalledMoves = stalled?.count
+        self.stalledPartitions = stalled?.keys.sorted().prefix(Self.listLimit).map(\.text)
         guard let own = self.id else { return }
         let displaced = view.partitions { $0.prefersMember && $0.isMemberInSync && $0.leader >= 0 && $0.leader != own }
         self.displacedLeaders = displaced.isEmpty ? 0 : adding.map { displaced.subtracting($0.keys).count }
@@ -236,7 +243,8 @@ extension KafkaReport {
                 let minimum = min(minimums[topic.name] ?? 1, partition.replicas)
                 let isAtMinimum = partition.inSync == minimum && partition.replicas > minimum
                 atMinimum += isAtMinimum ? 1 : 0
-                kept += isAtMinimum && partition.isMemberInSync ? 1 : 0
+                // An offline partition still lists its last leader as in sync, but already refuses writes.
+                kept += isAtMinimum && partition.isMemberInSync && !partition.isOffline ? 1 : 0
                 underMinimum += partition.inSync < minimum ? 1 : 0
                 needAll += partition.replicas > 1 && partition.replicas == minimum ? 1 : 0
             }

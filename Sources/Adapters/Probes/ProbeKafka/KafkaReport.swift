@@ -53,8 +53,11 @@ package struct KafkaReport: Hashable, Sendable {
     package var moves: [String]?
     /// Partitions that are being moved to a broker that is not alive.
     package var stalledMoves: Int?
+    package var stalledPartitions: [String]?
     /// The bytes that the replicas being added still lack.
     package var moveBacklog: Int64?
+    /// The same for each of ``moves``, as `PARTITION BYTES`.
+    package var moveBacklogs: [String]?
     /// Whether the broker has a dynamic replication throttle of its own.
     package var throttled: Bool?
     /// See ``OpenTransaction/text``.
@@ -68,6 +71,8 @@ package struct KafkaReport: Hashable, Sendable {
     package var electionPlan: String?
     package var electionLosses: [String]?
     package var unrecoverablePartitions: [String]?
+    package var lastCopies: [String]?
+    package var lastCopyBrokers: [Int32]?
 
     /// The age of the oldest unread record among the groups that this broker coordinates.
     package var lagSeconds: Int64?

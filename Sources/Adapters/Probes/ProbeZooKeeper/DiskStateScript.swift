@@ -80,12 +80,20 @@ package enum DiskStateScript {
             done | sort -k 1,1nr -k 2,2r
         }
 
-        # Whether any byte of $3 blocks from block $2 on is not zero. A failed read counts as data: it is found out later.
-        has_data() {
-            found=$({ dd if="$1" bs=$block skip="$2" count="$3" 2>/dev/null || printf x; } 2>/dev/null |
-                tr -d '\000' | od -A n -N 1 -t x1)
-            [ -n "$found" ]
-        }
+        # Whether any byte of $3 blocks from block $2 on is not zero, in a file of $4 bytes. A failed read counts as data: it
+        # is found out later. GNU cmp needs one process and no pipe for this, which matters on a busy host.
+        if cmp -s --ignore-initial=1:0 --bytes=1 /dev/zero /dev/zero 2>/dev/null; then
+            has_data() {
+                span=$((($2 + $3) * block > $4 ? $4 - $2 * block : $3 * block))
+                ! cmp -s --ignore-initial=$(($2 * block)):0 --bytes="$span" -- "$1" /dev/zero
+            }
+        else
+            has_data() {
+                found=$({ dd if="$1" bs=$block skip="$2" count="$3" 2>/dev/null || printf x; } 2>/dev/null |
+                    tr -d '\000' | od -A n -N 1 -t x1)
+                [ -n "$found" ]
+            }
+        fi
 
         # The number of blocks up to the last one that holds data.
         used_blocks() {
@@ -93,7 +101,7 @@ package enum DiskStateScript {
             high=$((($2 + block - 1) / block))
             while [ "$low" -lt "$high" ]; do
                 middle=$(((low + high) / 2))
-                if has_data "$1" "$middle" $((high - middle)); then
+                if has_data "$1" "$middle" $((high - middle)) "$2"; then
                     low=$((middle + 1))
                 else
                     high=$middle

@@ -21,6 +21,8 @@ struct BrokerGroup: Hashable, Sendable {
         var hasStaleSession = false
         var startup = Startup()
         var isDiskFull = false
+        /// It was wiped, and has not started since.
+        var isDiskEmpty = false
         /// The placement whose replica lies in an offline log directory.
         var offlinePlacement: Int?
         /// The same, as the metadata knows it.

@@ -48,6 +48,7 @@ extension SimulatedCluster {
             self.plan(.brokerStarted(index: index, life: broker.process.life), after: .always(left))
         } else {
             self.group.brokers[index].process.enter(.up)
+            self.group.brokers[index].isDiskEmpty = false
             self.group.brokers[index].offlinePlacement = broker.isDiskFull ? broker.offlinePlacement : nil
             self.note("\(broker.name) accepts connections: \(self.replicationText)")
         }

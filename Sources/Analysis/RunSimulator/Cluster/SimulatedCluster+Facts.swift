@@ -19,6 +19,7 @@ extension SimulatedCluster {
         let isStill =
             switch question {
             case .tcp, .ssh: process.isCut
+            case .generic(let call) where call.descriptor.runsOverSSH: process.isCut
             case .zookeeper, .kafka, .http, .generic: process.isCut || process.isFrozen
             }
         if case .kafka(let asked) = question, self.stalls(at: place, asked) {
@@ -44,6 +45,9 @@ extension SimulatedCluster {
         case (.zookeeper(let ask), .member(let index)): return self.zookeeperFacts(index, ask)
         case (.kafka(let ask), _): return self.kafkaFacts(at: place, ask) ?? process.foreignFacts
         case (.zookeeper, .broker), (.zookeeper, .host): return process.foreignFacts
+        case (.generic(let call), .broker(let index))
+        where call.descriptor == .kafkaStorage && !process.isCut && self.answer(of: node, to: question) == nil:
+            return self.storageFacts(of: index)
         case (.http, _), (.ssh, _), (.generic, _):
             return self.isSilent(node, to: question)
                 ? SimulatedProcess.silence : self.scriptedFacts(of: node, asking: question)

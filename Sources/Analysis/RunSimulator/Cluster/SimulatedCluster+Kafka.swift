@@ -180,6 +180,15 @@ extension SimulatedCluster {
         return facts["at_min_isr"] == nil ? nil : self.group.partitionsKept(by: index)
     }
 
+    /// The facts of the `kafka_storage` probe.
+    func storageFacts(of index: Int) -> [String: Fact] {
+        let broker = self.group.brokers[index]
+        return Self.answered().merging([
+            "has_data": .bool(!broker.isDiskEmpty), "used_percent": .int(broker.isDiskFull ? 100 : 0),
+            "details": .string(broker.isDiskEmpty ? "the log directory is empty" : "the log directory has its data"),
+        ]) { $1 }
+    }
+
     // MARK: Planted defects
 
     private var holdsDescribeQuorum: Bool {

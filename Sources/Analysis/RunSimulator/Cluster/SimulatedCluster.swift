@@ -249,6 +249,7 @@ package struct SimulatedCluster: Sendable {
         case .member(let index): self.ensemble.members[index].tree = nil
         case .broker(let index):
             self.group.empty(index)
+            self.group.brokers[index].isDiskEmpty = true
             self.group.brokers[index].isDiskFull = false
         case .host: break
         }

@@ -35,6 +35,8 @@ extension Scenario.Answer.Question {
         case (.http(let place), .http(let question)):
             (question.url ?? question.path).map { Self.mayBePlace(place, of: $0) } ?? (place == "/")
         case (.kafka, .kafka): true
+        case (.ssh(let words), .generic(let call)):
+            call.descriptor == .kafkaStorage && words.first == ReleasedAnswers.storageScript
         case (.generic(let descriptor, let subject), .generic(let call)):
             descriptor == call.descriptor && (call.knownSubject ?? subject) == subject
         default: false

@@ -28,7 +28,7 @@ struct ProbeCommand: AsyncParsableCommand {
 
         var isMonitors: Bool { self.rawValue == "monitors" }
         var generic: ProbeDescriptor? { ProbeDescriptor.generic(named: self.rawValue) }
-        var needsTargets: Bool { self.generic.map { $0.portArgument != nil } ?? true }
+        var needsTargets: Bool { self.generic.map { $0.portArgument != nil || $0.runsOverSSH } ?? true }
     }
 
     static let configuration = CommandConfiguration(
@@ -120,7 +120,8 @@ struct ProbeCommand: AsyncParsableCommand {
     var command: String?
 
     @Option(
-        help: "ssh, disk_epoch: the user that runs it, or 'none' for the login user. Defaults to the node's 'become'."
+        help:
+            "ssh, disk_epoch, kafka_storage: the user that runs it, or 'none' for the login user. Defaults to the node's 'become'."
     )
     var become: String?
 

@@ -193,7 +193,7 @@ extension WaitAction {
         guard !self.probe.descriptor.readsClusters else {
             return .minutes(1)
         }
-        let limit: Milliseconds = if case .ssh = self.probe { .seconds(30) } else { .seconds(5) }
+        let limit: Milliseconds = self.probe.descriptor.runsOverSSH ? .seconds(30) : .seconds(5)
         return min(max(self.every, .seconds(1)), limit)
     }
 }

@@ -118,10 +118,7 @@ struct InventoryNeeds {
 
     private func access(for probe: ProbeSpecification, on nodes: [Node], at place: Place) -> [UnmetNeed] {
         var needs: [UnmetNeed] = []
-        var usesSSH = false
-        if case .ssh = probe {
-            usesSSH = true
-        }
+        var usesSSH = probe.descriptor.runsOverSSH
         if case .zookeeper(let questions) = probe {
             let help =
                 "the 'zookeeper' probe needs the client port: list them under 'zookeeper_nodes', or set 'ports: { client: … }'"

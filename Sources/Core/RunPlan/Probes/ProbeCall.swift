@@ -42,7 +42,7 @@ package struct ProbeCall<Text: Sendable>: Sendable {
     }
 
     package var needsTargets: Bool {
-        self.descriptor.portArgument != nil && self.address == nil
+        self.descriptor.runsOverSSH || self.descriptor.portArgument != nil && self.address == nil
     }
 
     /// Transforms every text, and returns `nil` if any transformation does.

@@ -34,27 +34,12 @@ enum KafkaMonitors {
                 lagging_group: "result.lag_seconds > 600 ? result.lag_group : ''"
             - name: disk
               roles: [kafka_broker]
-              ssh:
-                command:
-                  - sh
-                  - -c
-                  - |
-                    set -f; IFS=,; most=0; empty=false
-                    for directory in $1; do
-                      table=$(df -P -- "$directory") && ls -- "$directory" >/dev/null || exit 2
-                      used=$(echo "$table" | awk 'NR == 2 { print $5 + 0 }')
-                      [ "$used" -le "$most" ] || most=$used
-                      [ -e "$directory/meta.properties" ] || empty=true
-                    done
-                    printf 'used=%s\nempty=%s\n' "$most" "$empty"
-                  - disk-state
-                  - $${{ target.labels.log_dirs }}
-              outputs: { used: { type: int }, empty: { type: bool } }
+              kafka_storage: {}
               interval: 20s
               timeout: 15s
               symptoms:
-                disk_full: result.outputs.used >= 90
-                empty_disk: result.outputs.empty
+                disk_full: result.used_percent >= 90
+                empty_disk: "!result.has_data"
         """#
 
     /// A further entry of that section, for a project with Connect workers.

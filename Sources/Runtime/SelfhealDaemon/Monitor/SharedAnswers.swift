@@ -65,7 +65,8 @@ extension NodeMonitor {
             return false
         }
         return switch self.probe {
-        case .generic(let call) where call.descriptor.portArgument == nil: !call.descriptor.runsProgram
+        case .generic(let call) where call.descriptor.portArgument == nil && !call.needsTargets:
+            !call.descriptor.runsProgram
         case .http, .tcp, .zookeeper, .kafka, .ssh, .generic:
             monitors.count > 1 && inventory.vantage == nil && monitors.count { $0.probe == self.probe } > 1
         }

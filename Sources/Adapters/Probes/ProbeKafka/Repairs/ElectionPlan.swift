@@ -28,12 +28,17 @@ struct ElectionPlan: Sendable {
     private(set) var candidates: [Candidate] = []
     /// The offline partitions without a live replica.
     private(set) var unrecoverable: [TopicPartition] = []
+    /// A sentence for each offline partition, which names the brokers with its last in-sync copy.
+    private(set) var lastCopies: [String] = []
+    /// These brokers, including those of the partitions beyond the list's limit.
+    private(set) var lastCopyBrokers: Set<Int32> = []
 
     /// Plans for a view that has the ids of the replicas.
     init(_ view: ClusterView) {
         let alive = view.ids
         for (name, partition) in view.sortedPartitions(where: \.isOffline) {
             let live = partition.replicaIDs.filter { alive.contains($0) && !partition.offlineReplicas.contains($0) }
+            self.addLastCopy(of: name, partition, live: live, alive: alive)
             if live.isEmpty {
                 self.unrecoverable.append(name)
             } else if self.candidates.count < KafkaReport.listLimit {
@@ -43,6 +48,23 @@ struct ElectionPlan: Sendable {
                 )
             }
         }
+    }
+
+    private mutating func addLastCopy(
+        of name: TopicPartition,
+        _ partition: MetadataRequest.Partition,
+        live: [Int32],
+        alive: Set<Int32>
+    ) {
+        // With eligible leader replicas (Kafka 4) the ISR can be empty. Any unavailable replica may then be the last copy.
+        let isListed = !partition.inSyncIDs.isEmpty
+        let holders = (isListed ? partition.inSyncIDs : partition.replicaIDs).filter { !live.contains($0) }.sorted()
+        self.lastCopyBrokers.formUnion(holders)
+        guard !holders.isEmpty, self.lastCopies.count < KafkaReport.listLimit else { return }
+        let places = holders.map { "broker \($0) (\(alive.contains($0) ? "log directory offline" : "not alive"))" }
+        self.lastCopies.append(
+            "\(name.text): the last in-sync copy \(isListed ? "is" : "may be") on \(places.joined(separator: " and "))"
+        )
     }
 
     /// The file for `kafka-leader-election.sh --path-to-json-file`.

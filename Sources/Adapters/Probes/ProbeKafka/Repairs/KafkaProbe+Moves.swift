@@ -36,10 +36,10 @@ extension KafkaProbe {
     }
 
     /// The bytes by which the replicas that are being added, and are not in sync yet, are smaller than their leaders.
-    func backlog(
+    func backlogs(
         of adding: [TopicPartition: [Int32]],
         _ crossCheck: MetadataCrossCheck
-    ) async -> Result<Int64, KafkaProblem> {
+    ) async -> Result<[TopicPartition: Int64], KafkaProblem> {
         let action = KafkaAPI.describeLogDirs.name
         var copies: [(name: TopicPartition, leader: Int32, target: Int32)] = []
         var wanted: [Int32: Set<TopicPartition>] = [:]
@@ -63,16 +63,18 @@ extension KafkaProbe {
         }
         do throws(KafkaProblem) {
             let sizes = try results.replies()
-            var backlog: Int64 = 0
+            var backlogs = adding.mapValues { _ in Int64(0) }
             for copy in copies {
                 guard let whole = sizes[copy.leader]?[copy.name] else {
                     let reason = KafkaProblem.Reason.unexpected("it reports no size of \(copy.name.text)")
                     throw KafkaProblem(reason: reason, peer: "broker \(copy.leader)", action: action)
                 }
                 // A target lists a replica only after it has created the log.
-                backlog += min(max(0, whole - (sizes[copy.target]?[copy.name] ?? 0)), .max - backlog)
+                let missing = max(0, whole - (sizes[copy.target]?[copy.name] ?? 0))
+                let earlier = backlogs[copy.name] ?? 0
+                backlogs[copy.name] = earlier + min(missing, .max - earlier)
             }
-            return .success(backlog)
+            return .success(backlogs)
         } catch {
             return .failure(error)
         }

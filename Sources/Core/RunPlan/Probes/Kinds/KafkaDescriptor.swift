@@ -50,6 +50,10 @@ extension ProbeDescriptor {
             ProbeField("election_plan", .string, "JSON for kafka-leader-election.sh with the offline partitions."),
             ProbeField("election_losses", .list(.string), "What an unclean election would lose, for each partition."),
             ProbeField("unrecoverable_partitions", .list(.string), "The offline partitions without a live replica."),
+            ProbeField("stalled_partitions", .list(.string), "The partitions that stalled_moves counts."),
+            ProbeField("move_backlogs", .list(.string), "'PARTITION BYTES' for each partition that is being moved."),
+            ProbeField("last_copies", .list(.string), "The location of each offline partition's last in-sync copy."),
+            ProbeField("last_copy_brokers", .list(.string), "The configured names of the brokers with these copies."),
             .latency, .problem,
         ],
         health: ProbeHealthRule("the server is serving") { $0["serving"] }

@@ -10,7 +10,7 @@ extension KafkaProbeSpec {
             [
                 "under_replicated", "offline", "at_min_isr", "under_min_isr", "reassigning", "offline_replicas",
                 "lagging_replicas", "hosted_replicas", "single_replica_topics", "offline_partitions",
-                "displaced_leaders", "moves", "stalled_moves",
+                "displaced_leaders", "moves", "stalled_moves", "stalled_partitions",
             ]
         case .lag: ["lag_seconds", "lag_messages", "lag_group"]
         case .quorum: ["quorum_leader", "quorum_size", "synced_voters"]
@@ -18,9 +18,10 @@ extension KafkaProbeSpec {
         case .process: ["exited", "hung"]
         case .throttles: ["throttled"]
         case .transactions: ["hanging_transactions"]
-        case .moves: ["move_backlog"]
+        case .moves: ["move_backlog", "move_backlogs"]
         case .drain: ["drain_plan", "drain_partitions", "drain_obstacles"]
-        case .election: ["election_plan", "election_losses", "unrecoverable_partitions"]
+        case .election:
+            ["election_plan", "election_losses", "unrecoverable_partitions", "last_copies", "last_copy_brokers"]
         }
     }
 
@@ -32,10 +33,11 @@ extension KafkaProbeSpec {
             [
                 "single_replica_topics": .strings([]), "offline_partitions": .strings([]),
                 "displaced_leaders": .int(0), "moves": .strings([]), "stalled_moves": .int(0),
+                "stalled_partitions": .strings([]),
             ]
         case .throttles: ["throttled": .bool(false)]
         case .transactions: ["hanging_transactions": .strings([])]
-        case .moves: ["move_backlog": .int(0)]
+        case .moves: ["move_backlog": .int(0), "move_backlogs": .strings([])]
         case .drain:
             [
                 "drain_plan": .string(#"{"version":1,"partitions":[]}"#), "drain_partitions": .int(0),
@@ -44,7 +46,8 @@ extension KafkaProbeSpec {
         case .election:
             [
                 "election_plan": .string(#"{"partitions":[]}"#), "election_losses": .strings([]),
-                "unrecoverable_partitions": .strings([]),
+                "unrecoverable_partitions": .strings([]), "last_copies": .strings([]),
+                "last_copy_brokers": .strings([]),
             ]
         }
     }

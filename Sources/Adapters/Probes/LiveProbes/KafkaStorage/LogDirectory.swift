@@ -1,0 +1,92 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunVocabulary
+
+/// One log directory of a Kafka broker, as read on its host.
+struct LogDirectory {
+    enum Content: Equatable {
+        case own
+        case empty
+        /// The reason completes a sentence that begins with the path.
+        case unknown(String)
+    }
+
+    /// Prints a line for each argument with these fields, separated by tabs: state, node id, cluster id, usage, mount point.
+    static let script = #"""
+        LC_ALL=C
+        export LC_ALL
+        value() {
+            printf '%s\n' "$meta" | sed -n "s/^ *$1\.id *[=:] *//p" | tail -n 1 | tr -d '\r\t '
+        }
+        for directory; do
+            meta=
+            if ! names=$(ls -A -- "$directory/." 2>&1); then
+                case $names in *'No such file'*) state=missing ;; *) state=unreadable ;; esac
+            elif meta=$(cat -- "$directory/meta.properties"); then
+                state=formatted
+            else
+                state=$(printf '%s\n' "$names" | awk '
+                    /^meta\.properties$/ { meta = 1 }
+                    /-[0-9]+$/ { logs = 1 }
+                    END { print (meta ? "unreadable" : logs ? "unformatted" : "empty") }')
+            fi
+            node=$(value node)
+            printf '%s\t%s\t%s\t%s\n' "$state" "${node:-$(value broker)}" "$(value cluster)" \
+                "$(df -P -- "$directory" | awk 'NR == 2 { printf "%d\t%s (%s)", $5, $6, $1 }')"
+        done
+        """#
+
+    let path: String
+    let nodeID: Int?
+    /// Kafka before 2.4 does not record it.
+    let clusterID: String?
+    let usedPercent: Int64?
+    private let state: String?
+    private let mount: String?
+
+    /// Reads one line of the script's output.
+    init(_ path: String, line: Substring) {
+        let fields = line.split(separator: "\t", omittingEmptySubsequences: false)
+        func field(_ index: Int) -> String? {
+            fields.dropFirst(index).first.flatMap { $0.isEmpty ? nil : $0.prefix(200).printable }
+        }
+        self.path = path
+        self.state = field(0)
+        self.nodeID = field(1).flatMap { Int($0) }
+        self.clusterID = field(2)
+        self.usedPercent = field(3).flatMap { Int64($0) }
+        self.mount = field(4)
+    }
+
+    /// Compares the directory with the ids that it should have.
+    func content(nodeID: Int?, clusterID: String?) -> Content {
+        switch self.state {
+        case "formatted": break
+        case "empty": return .empty
+        // A wrong path or a disk that is not mounted looks the same as a new disk, and its data may still exist.
+        case "missing": return .unknown("does not exist (mount its disk, or create the directory on a new disk)")
+        case "unformatted": return .unknown("has partitions but no meta.properties")
+        default: return .unknown("cannot be read (check the disk, and the rights of the SSH user)")
+        }
+        guard let foundNode = self.nodeID else {
+            return .unknown("has no node id in its meta.properties")
+        }
+        if let nodeID, foundNode != nodeID {
+            return .unknown("belongs to node \(foundNode), not to node \(nodeID)")
+        }
+        if let clusterID, let foundCluster = self.clusterID, foundCluster != clusterID {
+            return .unknown("belongs to cluster '\(foundCluster)', not to '\(clusterID)'")
+        }
+        return .own
+    }
+
+    func sentence(for content: Content) -> String {
+        let disk = self.usedPercent.map { ", on \(self.mount ?? "a disk") with \($0) % used" } ?? ""
+        return switch content {
+        case .own: "\(self.path) has its data\(disk)"
+        case .empty: "\(self.path) is empty\(disk)"
+        case .unknown(let reason): "\(self.path) \(reason)"
+        }
+    }
+}

@@ -1,0 +1,38 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Keeps the scenarios working that were written for the built-in Kafka runbooks of version 0.2.0.
+enum ReleasedAnswers {
+    /// The script that the `kafka_storage` probe replaced, which exited with 0 for an empty directory, and with 1 for none.
+    static let storageScript = "has-empty-directory"
+
+    /// Adds the fields that these runbooks read now, derived from those that such a scenario gives.
+    static func completing(_ given: [String: Fact], for question: ProbeRequest.Question) -> [String: Fact] {
+        var facts = given
+        switch question {
+        case .generic(let call) where call.descriptor == .kafkaStorage:
+            guard case .int(let status) = given["exit_status"] else { break }
+            facts["has_data"] = status > 1 ? nil : .bool(status == 1)
+            facts["details"] = given["stdout"]
+            facts["problem"] = .string(status > 1 ? "a log directory cannot be read" : "")
+        case .kafka:
+            if case .int(let count) = given["stalled_moves"], case .strings(let moves) = given["moves"],
+                given["stalled_partitions", default: .strings([])] == .strings([])
+            {
+                facts["stalled_partitions"] = .strings(Array(moves.prefix(Int(max(count, 0)))))
+            }
+            for (old, new) in [
+                ("move_backlog", "move_backlogs"), ("election_plan", "last_copies"),
+                ("election_plan", "last_copy_brokers"),
+            ] where given[old] != nil && given[new] == nil {
+                facts[new] = .strings([])
+            }
+        default: break
+        }
+        return facts
+    }
+}
