@@ -182,6 +182,7 @@ torture: packages-test
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^RunVerifierTests\.'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CronCalendarTests\.'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^SchemaTests\.MutationTests'
+	SELFHEAL_SEEDS=500 $(SWIFT) test --skip-build --disable-xctest --filter '^RunCoreTests\.RetrySearchTests'
 	SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 $(SWIFT) test --skip-build --disable-xctest --filter '^EngineSimulationTests\.'
 	scripts/torture 0 --records both --folder .build/torture-records
 	scripts/torture 200 --hosts 20 --folder .build/torture --binary '$(or $(PROGRAM),$(abspath $(DEBUG)))'

@@ -267,8 +267,8 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "CurlTransfer", "Escalations", "Failover",
-                "HTTPRequests",
+                "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "Crypto", "CurlTransfer", "Escalations",
+                "Failover", "HTTPRequests",
                 "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "Outbox",
                 "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
                 "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookSource", "SQLiteStorage",

@@ -181,7 +181,7 @@ struct SteeringTests {
         let parts = preview.components(separatedBy: "Sent, ")
         #expect(
             parts.count == 2 && parts[0].contains("/do a") && parts[1].contains("/do b")
-                && parts[1].contains("step 'c'"),
+                && parts[1].contains("/do c"),
             "\(preview)"
         )
         #expect(try await site.project.run("retry", id).complaint.contains("add --yes") && site.ledger == "a b")
@@ -203,7 +203,7 @@ struct SteeringTests {
         _ = try Selfheal.write(edited.replacing("/do, a]", with: "/do, e]"), "work.yaml", in: site.project.directory)
         let asking = try await site.project.run("retry", id, "--yes", "--accept-edit")
         #expect(
-            asking.complaint.contains("has been edited, so the run asks") && asking.complaint.contains("without --yes"),
+            asking.complaint.contains("it was a different command") && asking.complaint.contains("without --yes"),
             "\(asking)"
         )
         _ = try Selfheal.write(edited, "work.yaml", in: site.project.directory)

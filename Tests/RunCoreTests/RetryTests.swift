@@ -45,10 +45,8 @@ import Testing
             Self.loop(Self.step("drain"), Self.step("restart", effect: "restarts"), Self.step("undrain"))
         )
         let failed = try Self.run(text, failing: "restart on zk2")
-        #expect(
-            try failed.retryPlan().work.finished == ["each[zk1]"] && failed.retryPlan().iterationsLeft == ["each[zk3]"]
-        )
-        #expect(try failed.retryPlan().lastStep == "restart" && failed.retryPlan(from: "each").work.commands.isEmpty)
+        #expect(try failed.retry().binding.retry?.finished == ["each[zk1]"] && failed.retryPlan().lastStep == "restart")
+        #expect(try failed.retry(from: "each").openLines == ["act drain on zk1"])
         var second = try failed.retry()
         #expect(try second.drain(failing: "undrain on zk2") == ["restart on zk2", "undrain on zk2"])
         var third = try second.retry()
@@ -84,7 +82,7 @@ import Testing
         #expect(try retry.vote("bob") == ["close ask", "act use v7"])
     }
 
-    @Test func `a drain that was undone is sent again, and so is an undone iteration`() throws {
+    @Test func `a drain that was undone is sent again, and the work after it is asked about`() throws {
         let drain = Self.step("drain", "undo: \(Self.undrain)")
         let steps = Self.loop(
             drain,
@@ -94,19 +92,21 @@ import Testing
             in: "brokers"
         )
         var retry = try Self.run(runbook(steps) + "on_failure: undo", failing: "restart on b2").retry()
-        #expect(
-            try retry.drain() == [
-                "drain on b1", "install on b1", "restart on b1", "undrain on b1", "drain on b2", "restart on b2",
-                "undrain on b2",
-            ]
-        )
+        #expect(try retry.drain() == ["drain on b1"] && retry.question.hasPrefix("send install on b1"))
+        try retry.unpause(.skip)
+        try retry.unpause()
+        #expect(try retry.drain() == ["restart on b1", "undrain on b1", "drain on b2"])
+        try retry.unpause(.skip)
+        #expect(try retry.drain() == ["restart on b2", "undrain on b2"] && retry.finish?.outcome == .succeeded)
     }
 
     @Test func `a drain that was cleaned up is sent again in the unfinished iteration, and later its cleanup`() throws {
         let drain = Self.step("drain", "cleanup: \(Self.undrain)")
         let steps = Self.loop(drain, Self.step("install"), Self.step("restart", effect: "restarts"), in: "brokers")
         var retry = try Self.run(runbook(steps), failing: "restart on b2").retry()
-        #expect(try retry.drain() == ["drain on b2", "restart on b2", "undrain on b2"])
+        #expect(try retry.drain() == ["drain on b2"])
+        try retry.unpause(.skip)
+        #expect(try retry.drain() == ["restart on b2", "undrain on b2"])
         #expect(retry.finish?.outcome == .succeeded)
     }
 
@@ -139,6 +139,8 @@ import Testing
         try run.observed(serving(down: ["b1"]))
         var retry = try run.retry()
         try retry.observed(serving("b2", down: ["b1"]))
+        try retry.unpause()
+        try retry.observed(serving("b2", down: ["b1"]))
         try retry.drain()
         try retry.observed(serving("b2"))
         #expect(try retry.drain() == ["undrain on b2"] && retry.finish?.outcome == .escalated)
@@ -164,7 +166,9 @@ import Testing
             Self.step("check", on: Self.first)
         )
         var retry = try Self.run(runbook(steps) + "on_failure: undo", failing: "check on b1").retry()
-        #expect(try retry.drain() == ["drain on b1", "undrain on b1", "check on b1"])
+        #expect(try retry.drain() == ["drain on b1"])
+        try retry.unpause(.skip)
+        #expect(try retry.drain() == ["undrain on b1", "check on b1"])
     }
 
     @Test func `a change in finally needs a choice, and the chosen step and later ones are sent again`() throws {
@@ -194,6 +198,9 @@ import Testing
 
     @Test func `a stop is skipped while the node is observed to be stopped`() throws {
         var retry = try Self.wipeFailed().retry()
+        try retry.observed(serving(down: ["b1"]))
+        #expect(retry.question.contains("the service may have run since"))
+        try retry.unpause(.skip)
         #expect(try retry.observed(serving(down: ["b1"])) == ["act wipe on b1"])
         #expect(retry.machine.leftovers.stopped.map(\.node) == ["b1"])
     }
@@ -216,7 +223,7 @@ import Testing
         #expect(unattended.acts.isEmpty && unattended.finish?.outcome == .failed)
         let left = facts.isEmpty ? "b1 may still be down (by 'stop' of the earlier run)" : ""
         #expect(unattended.machine.leftovers.text == left)
-        #expect(try unattended.retryPlan().work.commands.map(\.state) == [.mustHold, .done])
+        #expect(try unattended.retryPlan().commands.map(\.state) == [.mustHold, .done, .failed])
     }
 
     @Test(arguments: [("11", nil), ("22", Continuation.Kind.resume), ("22", .skip)])
@@ -235,7 +242,7 @@ import Testing
         var sent = try retry.drain(printing: ["find on b1": process])
         if let answer {
             #expect(
-                sent == ["find on b1"] && retry.machine.pause?.text.contains("a different command (end 11)") == true
+                sent == ["find on b1"] && retry.question.contains(#""end 11" then, "end 22" now"#)
             )
             try retry.unpause(answer)
             sent += try retry.drain()
@@ -294,7 +301,10 @@ import Testing
         try run.start()
         try run.drain(failing: "stop kafka on b2", "after on b1")
         var retry = try run.retry()
-        #expect(try retry.drain() == ["stop kafka on b2", "start kafka on b2", "after on b1"])
+        try retry.unpause()
+        #expect(try retry.drain() == ["stop kafka on b2"] && retry.question.hasPrefix("send kafka start on b1"))
+        try retry.unpause(.skip)
+        #expect(try retry.drain() == ["start kafka on b2", "after on b1"])
     }
 
     @Test func `a call that changed something is skipped whole, and one that only reads is repeated`() throws {

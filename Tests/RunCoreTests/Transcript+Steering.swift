@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunCore
-import RunPlan
 import RunVocabulary
 import Testing
 
@@ -15,22 +14,6 @@ extension Transcript {
     @discardableResult
     mutating func unpause(_ kind: Continuation.Kind = .resume, after span: Milliseconds = .zero) throws -> [String] {
         try self.send(.continued(Continuation(kind, by: "lin"), at: self.now + span))
-    }
-
-    func retryPlan(from step: StepName? = nil) throws -> RetryPlan {
-        try RetryPlan(after: self.events, of: self.binding, from: step)
-    }
-
-    /// Starts the retry of this run.
-    func retry(from step: StepName? = nil, isUnattended: Bool = false) throws -> Transcript {
-        var binding = self.binding
-        binding.run = RunID(binding.run.text + "r")
-        binding.retry = try self.retryPlan(from: step).work
-        binding.retry?.isUnattended = isUnattended
-        // The retry reads its work from the store.
-        var retry = Transcript(binding: try JSONDecoding.decode(from: JSONEncoding.encode(binding)))
-        try retry.start()
-        return retry
     }
 
     /// Completes commands until none is requested, and returns them in order; those in `failing` fail.

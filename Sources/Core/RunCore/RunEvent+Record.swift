@@ -302,6 +302,9 @@ extension CommandReport {
         if self.hasHostRebooted {
             writer.field("rebooted", true)
         }
+        if let fingerprints = self.fingerprints {
+            writer.field("fingerprints", JSON.object(fingerprints.sorted(by: <).map { JSONMember($0, .string($1)) }))
+        }
         if let headers = self.headers {
             writer.field("headers", JSON.array(headers.map { .string($0) }))
         }
@@ -328,6 +331,9 @@ extension CommandReport {
             isOutputCut: reader.body["cut"]?.boolValue ?? false,
             headers: reader.body["headers"]?.arrayValue?.compactMap(\.stringValue)
         )
+        self.fingerprints = reader.body["fingerprints"]?.members.map { members in
+            Dictionary(members.map { ($0.name, $0.value.stringValue ?? "") }) { $1 }
+        }
         self.hasHostRebooted = reader.body["rebooted"]?.boolValue ?? false
         self.deferredBy = reader.optionalText("deferred_by").flatMap(Pause.Cause.init)
         self.isRefusedByGuardRail = reader.body["refused"]?.boolValue ?? false

@@ -97,6 +97,8 @@ package struct CommandReport: Hashable, Sendable {
     package var isOutputCut: Bool
     /// The headers of a response, as ``ResponseHeaders`` writes them; `nil` if they are unknown.
     package var headers: [String]?
+    /// The keyed fingerprints of the secrets that were sent, by which a retry notices that one has changed.
+    package var fingerprints: [String: String]?
     /// Whether the host has rebooted since the command was sent, which has ended all its processes.
     package var hasHostRebooted = false
     /// The cause of the pause that kept it from being sent, after which it is decided again; `nil` if there is none.

@@ -36,7 +36,7 @@ package struct RunMachine: Hashable, Sendable {
     /// Creates a machine that records its work, so that a retry can be derived from its replay.
     init(recording binding: RunBinding) {
         self.init(binding: binding)
-        self.context.work = self.context.work ?? CopyOnWriteBox(WorkLog(after: nil))
+        self.context.work = CopyOnWriteBox(WorkLog(of: binding, isRecording: true))
     }
 
     /// Creates the machine of a dry run, which is driven with ``handleDryRun(_:)``.
@@ -205,6 +205,7 @@ package struct RunMachine: Hashable, Sendable {
     private mutating func continueSteps(after ending: PauseMachine.Ending) {
         self.context.pause = nil
         self.context.note(.unpaused)
+        self.context.work?.value.progress?.questions.close(with: ending.answer)
         // The cluster may have been changed manually during the pause.
         self.context.invalidateFacts()
         self.context.endedPause = CopyOnWriteBox(ending)

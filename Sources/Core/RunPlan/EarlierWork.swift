@@ -3,12 +3,12 @@
 
 package import RunVocabulary
 
-/// The work of a failed run that its retry does not repeat.
+/// The work of a failed run with which its retry compares its own.
 ///
 /// A *place* identifies a step across runs. It is the step's key with each loop index replaced by the element, such as
 /// `each[web1]/restart`, because a retry may compute the list in another order.
 package struct EarlierWork: Hashable, Sendable, Codable {
-    /// A command or request that completed.
+    /// A command or request that the earlier run reached.
     package struct Command: Hashable, Sendable, Codable {
         package enum State: String, Hashable, Sendable, Codable {
             case done = "done"
@@ -16,8 +16,22 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             case unverified = "unverified"
             /// It is a stop or a fence that nothing has reversed, and must be observed to hold.
             case mustHold = "must_hold"
-            /// Its undo or cleanup failed halfway, or it followed a failed command that is sent again.
+            /// It may have been reversed; only version 0.2.0 wrote this, in place of ``Command/doubt``.
             case uncertain = "uncertain"
+            /// It did not succeed, or could not be sent.
+            case failed = "failed"
+            case undone = "undone"
+            case cleanedUp = "cleaned_up"
+            /// It is sent again if the retry reaches it, as after `--from`.
+            case repeated = "repeated"
+
+            /// Whether the command ran to its end and was not reversed.
+            package var isCompleted: Bool {
+                switch self {
+                case .done, .unverified, .mustHold, .uncertain: true
+                case .failed, .undone, .cleanedUp, .repeated: false
+                }
+            }
         }
 
         /// The run that sent it, which may precede the one that is retried.
@@ -31,6 +45,19 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         package var state: State
         /// `nil` if the result is unknown or was too long to be kept.
         package var output: Output?
+        /// The reason that the retry asks before it skips or sends the command.
+        package var doubt: String?
+        /// The parts of the command, abridged, with which a question shows a difference.
+        package var details: [String]?
+        /// The service that it controls, if its step names one.
+        package var service: String?
+        /// `true` if it stops the service that the node's monitor probes.
+        package var stopsNode: Bool?
+        /// `true` if it contains the value of `run.id`.
+        package var hasRunID: Bool?
+        /// The keyed fingerprint of each secret that it sent, by name; empty for one that is not known.
+        package var secrets: [String: String]?
+        package var file: File?
 
         package init(
             run: RunID,
@@ -61,6 +88,13 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             case effect = "effect"
             case state = "state"
             case output = "output"
+            case doubt = "doubt"
+            case details = "details"
+            case service = "service"
+            case stopsNode = "stopsNode"
+            case hasRunID = "hasRunID"
+            case secrets = "secrets"
+            case file = "file"
         }
     }
 
@@ -113,6 +147,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
     package var commands: [Command] = []
     /// The places of the iterations and calls that are skipped whole.
     package var finished: [String] = []
+    /// Only version 0.2.0 wrote these, in place of ``Reading/Result/isBaseline``.
     package var baselines: [Baseline] = []
     /// The outputs of the calls that are skipped whole, by place and name, or `nil` if they have none.
     package var outputs: [String: [String: Fact]]?
@@ -120,6 +155,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
     package var cleanups: [String] = []
     /// Whether a step is refused where the run would otherwise pause and ask.
     package var isUnattended = false
+    /// `nil` in a retry that version 0.2.0 started, which keeps the rules of that version.
+    package var trace: Trace?
 
     package init(run: RunID) {
         self.run = run
@@ -133,5 +170,6 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         case outputs = "outputs"
         case cleanups = "cleanups"
         case isUnattended = "isUnattended"
+        case trace = "trace"
     }
 }

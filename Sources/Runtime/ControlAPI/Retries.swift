@@ -59,11 +59,11 @@ package struct RetryPreview: Hashable, Sendable, Codable {
     /// The earlier run's outcome, step and reason.
     package var ending: String
     package var skipped: [String] = []
-    /// The commands that are skipped only if a check passes; otherwise the run asks.
+    /// The commands that are skipped only if a check passes, and those about which the run asks.
     package var checked: [String] = []
-    /// Whether the retry will ask about one of `checked` whatever it observes, so that `unattended` is refused.
+    /// Whether the retry will ask about one of `checked`, so that `unattended` is refused.
     package var hasCertainQuestion = false
-    /// The commands that are sent again, and the steps that were not reached.
+    /// The commands that are sent, in order, if the readings are those of the earlier run.
     package var sent: [String] = []
     /// The commands of `on_failure` and `finally` that changed something; if there are any, `from` or `start_over` is required.
     package var laterChanges: [String] = []
@@ -87,7 +87,7 @@ package struct RetryPreview: Hashable, Sendable, Codable {
     package var lines: [String] {
         let sections = [
             ("Skipped, because it is done:", self.skipped),
-            ("Checked first, and you are asked if the check fails:", self.checked),
+            ("Checks and questions:", self.checked),
             ("Sent, unless a fresh condition skips it:", self.sent),
             ("After the failure, these commands changed something:", self.laterChanges),
             ("The runbook has been edited since:", self.difference),
@@ -97,7 +97,10 @@ package struct RetryPreview: Hashable, Sendable, Codable {
         }
         return ["Run \(self.run) of '\(self.runbook)' \(self.ending)"]
             + sections.filter { !$0.1.isEmpty }.flatMap { ["", $0.0] + $0.1.map { "  \($0)" } }
-            + ["", "The retry is a new run. Its probes, conditions and approvals are fresh."] + (stored ?? [])
+            + [
+                "",
+                "The retry is a new run. Its probes, conditions and approvals are fresh, and it asks if they change this plan.",
+            ] + (stored ?? [])
     }
 
     private enum CodingKeys: String, CodingKey {

@@ -13,6 +13,16 @@ extension RunDriver.Dependencies {
         in inventory: Inventory,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
+        var report = await self.send(act, in: inventory, onOutput: onOutput)
+        report.fingerprints = self.secrets.fingerprints(of: act)
+        return report
+    }
+
+    private func send(
+        _ act: Action,
+        in inventory: Inventory,
+        onOutput: @escaping @Sendable (CommandOutput) -> Void
+    ) async -> CommandReport {
         let revealed: Action
         do {
             revealed = try self.secrets.reveal(act)

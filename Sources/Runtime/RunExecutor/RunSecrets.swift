@@ -25,6 +25,8 @@ package struct RunSecrets: Sendable {
     /// Whether the steps can send any secret, in which case no receipt keeps output.
     private let canSendSecrets: Bool
     private let mask: SecretMask
+    /// Computes a keyed fingerprint; without it, a retry takes every secret as changed.
+    package var fingerprint: (@Sendable (String) -> String)?
 
     /// Creates the secrets of a run.
     ///
@@ -91,6 +93,32 @@ package struct RunSecrets: Sendable {
             }
         }
         return Action.Variable(name: variable.name, value: value)
+    }
+
+    // MARK: Fingerprints
+
+    /// Returns the fingerprint of one of an action's `secretNames`, or `nil` if the secret has no value.
+    package func fingerprint(ofSecret name: String) -> String? {
+        let value =
+            name.hasPrefix(Action.parameterPrefix)
+            ? self.parameters[String(name.dropFirst(Action.parameterPrefix.count))]?.reveal()
+            : try? self.reveal(text: name)
+        return value.flatMap { self.fingerprint?("\(name)=\($0)") }
+    }
+
+    /// Returns the fingerprints of the secrets that a change sends, or `nil` if there are none.
+    func fingerprints(of act: Action) -> [String: String]? {
+        guard self.canSendSecrets, act.effectClass.isMutating else {
+            return nil
+        }
+        var all: [String: String] = [:]
+        for name in act.secretNames {
+            all[name] = self.fingerprint(ofSecret: name)
+        }
+        if act.setting.file?.hasSecret == true, let content = try? act.setting.input.map(self.reveal(variable:)) {
+            all[Action.contentFingerprint] = self.fingerprint?(ContentDigest(of: content.value.utf8).hexadecimal)
+        }
+        return all.isEmpty ? nil : all
     }
 
     // MARK: Masking

@@ -16,7 +16,8 @@ extension Console {
             [
                 "text": pause.reason.printableLines, "since": pause.since, "offersSkip": pause.offersSkip,
                 "mayResume": may(.pause) && pause.causes.contains { $0 != "freeze" },
-                "label": pause.causes.contains { $0 == "question" || $0 == "step" } ? "Send it" : "Continue",
+                "label": pause.causes.contains("question")
+                    ? "Yes" : pause.causes.contains("step") ? "Send it" : "Continue",
             ]
         }
         let hasEndedEarly = run.summary.outcome.map { $0 != "succeeded" && $0 != "not_needed" } ?? false
@@ -52,7 +53,7 @@ extension Console {
         )
         let sections: [(String, [String])] = [
             ("Skipped, because it is done", preview.skipped),
-            ("Checked first; the run asks if the check fails", preview.checked),
+            ("Checks and questions", preview.checked),
             ("Sent, unless a fresh condition skips it", preview.sent),
             ("Changed after the failure", preview.laterChanges),
             ("The runbook has been edited since", preview.difference),

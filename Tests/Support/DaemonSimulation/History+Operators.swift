@@ -80,7 +80,7 @@ extension History {
                 return
             }
             var binding = self.binding(of: self.site.upgrade, run.machine.binding.parameters, by: "lin")
-            binding.retry = plan.work
+            binding.retry = plan.work(for: binding)
             binding.retry?.isUnattended = true
             self.request(binding)
         }

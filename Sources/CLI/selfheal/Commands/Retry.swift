@@ -18,7 +18,8 @@ struct RetryCommand: AsyncParsableCommand {
         abstract: "Continue a run that failed or was cancelled.",
         discussion: """
             The retry is a new run with the same parameters. It starts from the top with fresh probes and approvals, \
-            and skips the commands that have succeeded. You first see what it skips and what it sends.
+            and skips the finished commands up to the first one that must be sent. It asks wherever it differs from the \
+            earlier run. You first see what it skips, asks and sends.
 
             Exit status: as for 'run', and 1 if the run cannot be retried or you decline.
             """

@@ -46,7 +46,8 @@ struct TerminalPauses {
         // A line that was typed ahead must not release a command that the user has not seen.
         tcflush(STDIN_FILENO, TCIFLUSH)
         while true {
-            Terminal.prompt("Send it? [yes/\(question.offersSkip ? "skip/" : "")cancel] ")
+            let skip = question.offersSkip ? "skip/" : ""
+            Terminal.prompt(question.asksToSend ? "Send it? [yes/\(skip)cancel] " : "Continue? [yes/cancel] ")
             guard let line = await self.readLine(during: question) else {
                 return
             }

@@ -140,6 +140,9 @@ struct CommandMachine: Hashable, Sendable {
         while self.restUntil == nil, self.active.allSatisfy({ self.lanes[$0].isOver }) {
             self.judgeHalt(step, &context)
             guard !self.isStopping, self.halting == nil, self.active.upperBound < self.lanes.count else {
+                if context.work != nil, !step.planned.isMutating {
+                    context.recordReading(self.lanes.map(\.reading), of: step.key)
+                }
                 return self.completion(step, context)
             }
             guard self.batch(of: step).pause == .zero else {

@@ -39,6 +39,9 @@ extension TargetCommandMachine {
         guard case .paused(let digest) = self.phase else {
             return
         }
+        guard !self.isUndecidedRetry else {
+            return self.begin(step, &context)
+        }
         guard let digest else {
             return self.check(step, &context)
         }
@@ -46,7 +49,7 @@ extension TargetCommandMachine {
         case .skip: self.adoptEarlierWork(step, &context)
         case .resume:
             self.released = digest
-            context.supersedeEarlierWork(of: step.key, on: self.target)
+            context.work?.value.supersede(step.key, on: self.target)
             self.check(step, &context)
         case .unfreeze, nil: self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
         }

@@ -99,7 +99,7 @@ extension TargetCommandMachine {
                 self.giveUp(proof, step, &context)
                 return
             }
-        case .holds where proof.isOfEarlierRun: return self.adoptEarlierWork(step, &context)
+        case .holds where proof.isOfEarlierRun: return self.retry(given: .verified, step, &context)
         case .holds:
             self.finish(.succeeded, reason: proof.doubt.map { "\($0.reason); verified" }, step, &context)
             return
@@ -133,7 +133,7 @@ extension TargetCommandMachine {
     /// An action in doubt whose effect was seen to be absent did not happen, unless it may still run.
     private mutating func giveUp(_ proof: PendingVerification, _ step: StepMachine, _ context: inout RunContext) {
         guard !proof.isOfEarlierRun else {
-            return self.askAfterFailedCheck(of: proof.act.value, proof.last, step, &context)
+            return self.retry(given: .notVerified(proof.act.value, reason: proof.last), step, &context)
         }
         guard let doubt = proof.doubt else {
             let reason = "done, but not verified: \(proof.last)"

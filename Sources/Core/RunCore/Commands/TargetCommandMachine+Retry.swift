@@ -4,163 +4,138 @@
 import RunPlan
 import RunVocabulary
 
-/// Skips a command that the run which this one retries has completed.
+/// Executes a retry's decision about one command; see ``RetryDecision``.
 extension TargetCommandMachine {
     /// The time for which a check of the earlier run is repeated before the operator is asked.
     private static let recheckTime = Milliseconds.seconds(15)
 
-    /// Skips the command, checks whether it may be skipped, or asks; returns `false` if it is simply sent.
-    mutating func reuseEarlierWork(_ step: StepMachine, _ context: inout RunContext) -> Bool {
-        guard let work = context.work?.value, context.binding.retry != nil,
-            case .action(let act) = self.nextAction(step, context), !step.planned.isReversal(in: context.plan),
-            !step.key.isFailureHandling
-        else {
-            return false
+    /// Skips the command, checks whether it may be skipped, asks, or goes on to send it.
+    mutating func retry(given evidence: RetryDecision.Evidence?, _ step: StepMachine, _ context: inout RunContext) {
+        guard context.progress != nil else {
+            return self.retryUnderSecondRules(given: evidence, step, &context)
         }
-        guard let earlier = work.earlierCommand(of: step.key, on: self.target) else {
-            let other = work.earlierCommandOfOtherElement(like: act)
-            if let other {
-                self.ask("run \(other.run) sent the same command at '\(other.place)'", about: act, step, &context)
-            }
-            return other != nil
+        guard case .action(let act) = self.nextAction(step, context) else {
+            // The facts that `require` reads may complete it, and `act` then returns here.
+            return self.check(step, &context)
         }
-        if act.effectClass == .starts, work.hasTakenDown(self.target) {
-            return false
+        switch self.decide(about: act, given: evidence, step, &context) {
+        case .send:
+            self.isUndecidedRetry = false
+            context.isForecast ? self.act(step, &context) : self.check(step, &context)
+        case .skip(let earlier): self.adopt(earlier, as: act, step, &context)
+        case .wait: self.move(to: .paused(asking: nil), step, &context)
+        case .refuse(let reason): self.finish(.refused, reason: reason, step, &context)
+        case .observe(let nodes): self.observeStop(of: nodes, step, &context)
+        case .verify(let isRepeated): self.recheck(act, isRepeated: isRepeated, step, &context)
         }
-        if earlier.digest != act.digest {
-            guard act.effectClass.isMutating else {
-                return false
-            }
-            self.ask("run \(earlier.run) sent a different command (\(earlier.summary))", about: act, step, &context)
-        } else if let resent = work.resentStep(before: earlier) {
-            self.ask(
-                "run \(earlier.run) sent it, but '\(resent)' has been sent again since",
-                about: act,
-                step,
-                &context
-            )
-        } else {
-            self.reuse(earlier, as: act, step, &context)
-        }
-        return true
     }
 
-    private mutating func reuse(
+    private func decide(
+        about act: Action,
+        given evidence: RetryDecision.Evidence?,
+        _ step: StepMachine,
+        _ context: inout RunContext
+    ) -> RetryDecision {
+        var command = context.command(for: act, of: step)
+        guard act.effectClass.isMutating else {
+            command.output = context.baseline(of: step.key, on: self.target)?.output
+            command.run = context.binding.retry?.run ?? command.run
+            return command.output == nil ? .send : .skip(command)
+        }
+        guard context.isCompared(step) else {
+            let role = context.plan[step.state.region].role
+            if role != .undo, role != .onFailure {
+                let text = "\(role == .cleanup ? "the cleanup of " : "")\(command.lane.text): \(act.brief)"
+                context.predict(.sent, text, at: step.key)
+            }
+            return .send
+        }
+        var earlier: Action?
+        let expressions = step.planned.state.sentExpressions
+        if case .action(let act) = self.nextAction(
+            step,
+            context.withEarlierReadings(for: expressions, at: command.place)
+        ) {
+            earlier = act
+        }
+        return context.decide(
+            about: ReachedChange(
+                act: act,
+                step: step,
+                command: command,
+                withEarlierReadings: earlier,
+                evidence: evidence
+            )
+        )
+    }
+
+    mutating func observeStop(of nodes: [NodeName], _ step: StepMachine, _ context: inout RunContext) {
+        let request = context.nextRequest()
+        self.move(to: .confirmingStop(request), step, &context)
+        context.ask(for: .observe(request, nodes: nodes))
+    }
+
+    mutating func recheck(_ act: Action, isRepeated: Bool, _ step: StepMachine, _ context: inout RunContext) {
+        let time = isRepeated ? min(act.timeout, Self.recheckTime) : .zero
+        var proof = PendingVerification(act: CopyOnWriteBox(act), until: context.now + time, doubt: nil)
+        proof.isOfEarlierRun = true
+        self.prove(proof, step, &context)
+    }
+
+    /// Ends the lane as succeeded, with the earlier run's output.
+    mutating func adopt(
         _ earlier: EarlierWork.Command,
         as act: Action,
         _ step: StepMachine,
         _ context: inout RunContext
     ) {
-        let hasVerify = step.planned.acting?.verify != nil
-        switch earlier.state {
-        case .uncertain:
-            self.ask("it was sent, but a later failure may have reversed it", about: act, step, &context)
-        case .unverified where hasVerify, .mustHold where hasVerify:
-            let time = earlier.state == .mustHold ? .zero : min(act.timeout, Self.recheckTime)
-            var proof = PendingVerification(act: CopyOnWriteBox(act), until: context.now + time, doubt: nil)
-            proof.isOfEarlierRun = true
-            self.prove(proof, step, &context)
-        case .mustHold:
-            guard let target = self.target, act.effectOnNode(in: context.inventory) == .stops else {
-                return self.askAfterFailedCheck(of: act, "the step has no 'verify'", step, &context)
-            }
-            let request = context.nextRequest()
-            self.move(to: .confirmingStop(request), step, &context)
-            context.ask(for: .observe(request, nodes: [target]))
-        case .done, .unverified: self.adoptEarlierWork(step, &context)
-        }
-    }
-
-    /// Skips the stop if the node refuses connections; a node that only fails its health check may still be running.
-    mutating func judgeEarlierStop(_ reports: [ProbeReport], _ step: StepMachine, _ context: inout RunContext) {
-        let answered = reports.first?.facts["answered"]
-        guard answered != .bool(false) else {
-            return self.adoptEarlierWork(step, &context)
-        }
-        guard case .action(let act) = self.nextAction(step, context) else {
-            return self.check(step, &context)
-        }
-        if answered == .bool(true) {
-            context.work?.value.seenRunning.insert(self.target)
-        }
-        let finding = answered == .bool(true) ? "the node answers its health check" : "the node's state is unknown"
-        self.askAfterFailedCheck(of: act, finding, step, &context)
-    }
-
-    mutating func askAfterFailedCheck(
-        of act: Action,
-        _ finding: String,
-        _ step: StepMachine,
-        _ context: inout RunContext
-    ) {
-        let run = context.work?.value.earlierCommand(of: step.key, on: self.target)?.run.text ?? ""
-        let reason = "run \(run) sent it, but its effect is not observed now: \(finding)"
-        self.ask(reason, about: act, offeringSkip: false, step, &context)
-    }
-
-    private mutating func ask(
-        _ reason: String,
-        about act: Action,
-        offeringSkip: Bool = true,
-        _ step: StepMachine,
-        _ context: inout RunContext
-    ) {
-        guard context.binding.retry?.isUnattended == false else {
-            let remedy = "retry without --yes to decide whether it is sent again"
-            return self.finish(.refused, reason: "\(reason); \(remedy)", step, &context)
-        }
-        var question = Pause(.question, reason: "send \(act.description) again? \(reason.capitalizingFirstLetter)")
-        question.offersSkip = offeringSkip && act.effectClass != .stops && act.effectClass != .fences
-        self.ask(question, about: act, step, &context)
-    }
-
-    /// Ends the lane as succeeded, with the earlier run's output.
-    mutating func adoptEarlierWork(_ step: StepMachine, _ context: inout RunContext) {
-        guard case .action(let act) = self.nextAction(step, context), let work = context.work?.value,
-            let earlier = work.earlierCommand(of: step.key, on: self.target)
-                ?? work.earlierCommandOfOtherElement(like: act)
-        else {
-            return self.check(step, &context)
-        }
         self.report = CopyOnWriteBox(CommandReport(earlier.output, successStatus: act.successStatus))
         self.wasDone = true
         context.takeDown(self.target, by: step)
-        context.recordReuse(of: earlier, as: act)
+        context.recordReuse(of: earlier, as: act, of: step)
         self.finish(.succeeded, reason: nil, step, &context)
     }
 
-    /// Records a lane that has ended after sending something.
+    var reading: EarlierWork.Reading.Result {
+        var result = EarlierWork.Reading.Result(target: self.target, output: self.report.flatMap { .init($0.value) })
+        result.hasSucceeded = self.outcome == .succeeded
+        return result
+    }
+
+    /// Records a lane that has ended.
     func recordWork(_ step: StepMachine, _ context: inout RunContext) {
-        guard context.work != nil, self.mayHaveRun, let act = self.lastAct?.value else {
+        guard context.work != nil else {
             return
         }
-        let result: WorkLog.Result =
-            switch self.outcome {
-            case .succeeded: .succeeded
-            case .inDoubt: .inDoubt
-            default: self.wasDone ? .unverified : .failed
-            }
-        let isReversal = step.planned.isReversal(in: context.plan)
-        let run = context.binding.run
-        context.work?.value.record(act, of: run, result, report: self.report?.value, isReversal: isReversal)
+        if self.mayHaveRun, let act = self.lastAct?.value {
+            let result: WorkLog.Result =
+                switch self.outcome {
+                case .succeeded: .succeeded
+                case .inDoubt: .inDoubt
+                default: self.wasDone ? .unverified : .failed
+                }
+            context.record(act, of: step, result, report: self.report?.value)
+        } else if !self.wasDone, !self.isUndecidedRetry, context.isCompared(step),
+            context.work?.value.earlierCommand(of: step.key, on: self.target) == nil,
+            case .action(let act) = self.nextAction(step, context)
+        {
+            context.record(act, of: step, .notSent, report: nil)
+        }
     }
 }
 
-extension CommandReport {
-    /// Creates the report of a skipped command; an output that was not kept is unknown to expressions.
-    fileprivate init(_ output: EarlierWork.Output?, successStatus: Int) {
-        self.init(
-            .exited(status: output?.status ?? successStatus),
-            standardOutput: output?.standardOutput ?? "",
-            standardError: output?.standardError ?? "",
-            isOutputCut: output?.isCut ?? true,
-            headers: output?.headers
-        )
-    }
-}
-
-extension String {
-    fileprivate var capitalizingFirstLetter: String {
-        self.prefix(1).uppercased() + self.dropFirst()
+extension RunContext {
+    /// Returns the context in which a step's command is rendered.
+    ///
+    /// The undo or cleanup of a skipped change restores what the earlier run saw, and not what that change made of it.
+    func rendering(_ step: StepMachine) -> RunContext? {
+        guard let progress = self.progress, step.planned.isReversal(in: self.plan) else {
+            return nil
+        }
+        let place = self.place(of: step)
+        guard progress.indices(within: place).contains(where: { progress.commands[$0].state.isCompleted }) else {
+            return nil
+        }
+        return self.withEarlierReadings(for: step.planned.state.sentExpressions, at: place)
     }
 }

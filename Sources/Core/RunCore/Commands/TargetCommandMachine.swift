@@ -89,6 +89,8 @@ struct TargetCommandMachine: Hashable, Sendable {
     private(set) var mayHaveRun = false
     /// The digest of the command that an operator has released from a pause.
     var released: String?
+    /// Whether a retry has yet to decide that the command is sent.
+    var isUndecidedRetry = false
 
     /// The number of bytes kept of each stream.
     private let outputLimit: Int
@@ -96,6 +98,14 @@ struct TargetCommandMachine: Hashable, Sendable {
     init(target: NodeName?, outputLimit: Int) {
         self.target = target
         self.outputLimit = outputLimit
+    }
+
+    /// Creates a lane that has ended with a result of the run which this one retries.
+    init(ended result: EarlierWork.Reading.Result) {
+        self.init(target: result.target, outputLimit: CommandReport.outputLimit)
+        self.phase = .over(result.hasSucceeded ? .succeeded : .failed, reason: nil)
+        self.attempt = 1
+        self.report = CopyOnWriteBox(CommandReport(result.output, successStatus: result.hasSucceeded ? 0 : 1))
     }
 
     var isOver: Bool {
@@ -187,9 +197,11 @@ struct TargetCommandMachine: Hashable, Sendable {
     }
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) {
-        if !self.reuseEarlierWork(step, &context) {
-            self.check(step, &context)
+        guard context.work != nil else {
+            return self.check(step, &context)
         }
+        self.isUndecidedRetry = context.progress != nil
+        self.retry(given: nil, step, &context)
     }
 
     mutating func handle(_ event: RunEvent, _ step: StepMachine, _ context: inout RunContext) {
@@ -207,7 +219,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                 context.observe(reports, answering: answered)
                     ? self.checkRequirement(step, &context) : self.check(step, &context)
             } else if case .confirmingStop(answered) = self.phase {
-                self.judgeEarlierStop(reports, step, &context)
+                self.retry(given: .observed(reports), step, &context)
             }
         case .probed(let answered, let reports, _):
             if case .verifying(let proof, answered) = self.phase {
@@ -307,6 +319,9 @@ struct TargetCommandMachine: Hashable, Sendable {
             self.attempt += 1
             return self.finish(.refused, reason: reason, step, &context)
         }
+        guard !self.isUndecidedRetry else {
+            return self.retry(given: nil, step, &context)
+        }
         guard !self.asksBeforeSending(act, step, &context) else {
             return
         }
@@ -327,6 +342,13 @@ struct TargetCommandMachine: Hashable, Sendable {
 
     /// Returns the next attempt, with the values that are known now.
     func nextAction(_ step: StepMachine, _ context: RunContext) -> NextAction {
+        guard context.work != nil, let earlier = context.rendering(step) else {
+            return self.render(step, context)
+        }
+        return self.render(step, earlier)
+    }
+
+    private func render(_ step: StepMachine, _ context: RunContext) -> NextAction {
         guard let action = step.planned.acting else {
             preconditionFailure("only commands and requests have lanes")
         }

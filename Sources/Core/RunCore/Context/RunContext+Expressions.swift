@@ -95,7 +95,7 @@ extension RunContext {
         case "reason": .string(self.reason)
         case "step": .string(self.failedStep)
         case "trigger_resolved": .bool(self.isTriggerResolved)
-        case "id": .string(self.binding.run.text)
+        case "id": .string(self.idInExpressions.text)
         case "now" where self.dryRun?.value.hasChanged == true: .undecided
         case "elapsed" where self.dryRun?.value.assumed.isEmpty == false: .undecided
         case "now": self.now.value

@@ -85,7 +85,7 @@ struct RunContext: Hashable, Sendable {
         self.pinned = SharedBinding(binding)
         self.wording = binding.followsFirstRules || binding.digestVersion == nil ? .expressions : wording
         self.bindingDigest = digest
-        self.work = binding.retry.map { CopyOnWriteBox(WorkLog(after: $0)) }
+        self.work = binding.retry == nil ? nil : CopyOnWriteBox(WorkLog(of: binding))
     }
 
     var binding: RunBinding {
@@ -299,6 +299,22 @@ struct RunContext: Hashable, Sendable {
             return nil
         }
         return self.observation(at: place)?.seen.facts
+    }
+
+    /// Returns the last facts of the nodes that `expression` reads.
+    func facts(readBy expression: Expression) -> [ProbeReport] {
+        self.nodes(for: expression) { _ in true }.compactMap { node in
+            self.pinned.place(of: node).flatMap(self.observation).map {
+                ProbeReport(target: node, facts: $0.seen.facts)
+            }
+        }
+    }
+
+    /// A copy in which the facts of all nodes are unknown.
+    var withoutObservations: RunContext {
+        var context = self
+        context.observations = []
+        return context
     }
 
     /// Returns the current value of the node at this inventory index.

@@ -40,16 +40,7 @@ extension NodeName {
 extension Action {
     /// Whether its target or one of its values is a placeholder, so that a dry run must not send it.
     package var hasPlaceholder: Bool {
-        var variables = self.setting.environment + [self.setting.input].compactMap { $0 }
-        var texts = [self.target?.text ?? "", self.setting.directory ?? ""]
-        switch self.command {
-        case .arguments(let words): texts += words
-        case .script(_, let environment): variables += environment
-        case .request(let request):
-            texts.append(request.url)
-            variables += request.headers + [request.body].compactMap { $0 }
-        }
-        return (texts + variables.map(\.value)).contains { $0.contains("${{") }
+        ([self.target?.text ?? ""] + self.texts).contains { $0.contains("${{") }
     }
 }
 

@@ -83,6 +83,13 @@ extension RunContext {
             self.reason = "the retry did not reach the cleanup of '\(first)', which the earlier run left undone"
             self.note(.cleanupStopped(first, reason: self.reason, channels: self.plan.failureChannels))
         }
+        if !outcome.isEarly, let refusal = self.progress?.questions.refusal {
+            (outcome, self.reason) = (.failed, refusal)
+        }
+        if !outcome.isEarly, !self.isForecast, let work = self.progress?.unfinishedWork {
+            outcome = .escalated
+            self.reason = "the retry did not reach \(work); finish that work manually, or retry with --start-over"
+        }
         return outcome
     }
 

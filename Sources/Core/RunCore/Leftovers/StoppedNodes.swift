@@ -126,9 +126,8 @@ extension RunContext {
         guard let work = self.work?.value else {
             return []
         }
-        let handled = Set(work.entries.filter(\.command.effect.isMutating).map(\.command.target)).union(
-            work.seenRunning
-        )
+        let changes = work.entries.filter { $0.command.effect.isMutating && $0.result != .notSent }
+        let handled = work.seenRunning.union(changes.map(\.command.target))
         return (work.earlier?.commands ?? []).filter { $0.state == .mustHold && !handled.contains($0.target) }
             .compactMap { command in
                 command.target.map {

@@ -12,7 +12,7 @@ package struct Pause: Hashable, Sendable {
         case restore = "restore"
         /// The run pauses before each command.
         case step = "step"
-        /// A retry cannot decide whether to send a command again.
+        /// A retry differs from the earlier run.
         case question = "question"
         /// An approval that expired during the pause was not given again.
         case approval = "approval"
@@ -24,6 +24,8 @@ package struct Pause: Hashable, Sendable {
     package var reason: String
     /// Whether the question may be answered with "skip".
     package var offersSkip = false
+    /// Whether the question is about the path that a retry takes, so that no answer sends a command.
+    var isAboutPath = false
 
     package init(_ cause: Cause, by: PersonName? = nil, reason: String) {
         self.cause = cause
@@ -97,6 +99,11 @@ package struct PauseReport: Hashable, Sendable {
         return !questions.isEmpty && questions.allSatisfy(\.offersSkip)
     }
 
+    /// Whether continuing sends a command that the run asks about.
+    package var asksToSend: Bool {
+        self.pauses.contains { $0.isAboutOneCommand && !$0.isAboutPath }
+    }
+
     /// The reasons, and the nodes that stay out of service meanwhile.
     package var text: String {
         self.pauses.map(\.text).joined(separator: "; ")
@@ -110,6 +117,9 @@ package struct PauseReport: Hashable, Sendable {
         }
         guard self.pauses.contains(where: { $0.cause == .question }) else {
             return "To continue: selfheal resume \(run)"
+        }
+        guard self.asksToSend else {
+            return "If so: selfheal resume \(run). To stop: selfheal cancel \(run)"
         }
         let skip = self.offersSkip ? ". To skip it: selfheal resume \(run) --skip" : ""
         return "To send it: selfheal resume \(run)\(skip). To stop: selfheal cancel \(run)"

@@ -15,6 +15,7 @@ struct WorkLog: Hashable, Sendable {
         case unverified
         case failed
         case inDoubt
+        case notSent
     }
 
     struct Entry: Hashable, Sendable {
@@ -29,19 +30,20 @@ struct WorkLog: Hashable, Sendable {
         var command: EarlierWork.Command
         let key: StepKey
         let role: Role
+        /// Whether it is an undo or a cleanup, also in `on_failure` or `finally`.
+        var isReversal = false
         var result: Result
-        /// The position in the run, which also orders the steps' entries and the probes.
-        let time: Int
-    }
-
-    struct Probe: Hashable, Sendable {
-        let result: EarlierWork.Baseline
+        /// The position in the run, which also orders the steps' entries.
         let time: Int
     }
 
     struct Lane: Hashable, Sendable {
         let place: String
         let target: NodeName?
+
+        var text: String {
+            "'\(self.place)'" + (self.target.map { " on \($0)" } ?? "")
+        }
     }
 
     /// The longest element that a place quotes; a longer one is replaced by its digest.
@@ -49,13 +51,23 @@ struct WorkLog: Hashable, Sendable {
 
     let earlier: EarlierWork?
     private(set) var entries: [Entry] = []
-    private(set) var probes: [Probe] = []
+    /// `nil` unless the run is a retry under the current rules.
+    var progress: RetryProgress?
+    /// Whether a retry is derived from the log; otherwise it keeps no readings, choices and inputs.
+    let isRecording: Bool
+    /// The readings, guards, choices and manual steps for ``EarlierWork/Trace``.
+    fileprivate(set) var readings: [String: EarlierWork.Reading] = [:]
+    private(set) var guards: [String: [String]] = [:]
+    private(set) var choices: [String: [String]] = [:]
+    fileprivate(set) var confirmed: [String: RunID] = [:]
+    /// The facts of the nodes that each step's choices read, by place.
+    fileprivate(set) var facts: [String: [ProbeReport]] = [:]
+    /// The time at which each command that the run sent ended.
+    fileprivate(set) var moments: [Lane: Instant] = [:]
     /// The time at which each place was entered.
     private(set) var entered: [String: Int] = [:]
-    /// The places of the iterations and calls that have completed, or were skipped whole.
-    private(set) var finished: Set<String> = []
-    /// The targets of each command step that was entered, by its place.
-    private(set) var targets: [String: [NodeName]] = [:]
+    /// The ``BlockInputs`` of the iterations and calls that have completed or were skipped whole, by place.
+    var finished: [String: [String: String]] = [:]
     /// The places of the iterations of each loop that was entered, by the loop's key.
     private(set) var iterations: [String: [String]] = [:]
     /// The skipped iterations and calls that contain a step with an undo, which this run cannot execute.
@@ -66,18 +78,19 @@ struct WorkLog: Hashable, Sendable {
     var seenRunning: Set<NodeName?> = []
     /// The outputs of the calls that have completed or were skipped whole, by place and name.
     var outputs: [String: [String: Fact]]
-    private var time = 0
+    private(set) var time = 0
     private var earlierCommands: [Lane: Int] = [:]
-    private let earlierFinished: Set<String>
-    /// The commands that an operator has decided to send again.
-    private var resent: [Lane] = []
-    private var takenDown: Set<NodeName?> = []
+    /// The commands that an operator has decided to send again, in a retry of version 0.2.0.
+    var resent: [Lane] = []
+    fileprivate var takenDown: Set<NodeName?> = []
 
-    init(after earlier: EarlierWork?) {
+    init(of binding: RunBinding, isRecording: Bool = false) {
+        let earlier = binding.retry
+        self.isRecording = isRecording
+        self.progress = earlier.flatMap { work in work.trace.map { RetryProgress(work, $0, in: binding) } }
         self.earlier = earlier
         self.outputs = earlier?.outputs ?? [:]
         self.inheritedCleanups = earlier?.cleanups ?? []
-        self.earlierFinished = Set(earlier?.finished ?? [])
         for (index, command) in (earlier?.commands ?? []).enumerated() {
             self.earlierCommands[Lane(place: command.place, target: command.target)] = index
         }
@@ -104,11 +117,15 @@ struct WorkLog: Hashable, Sendable {
 
     mutating func name(iterationsOf loop: StepKey, _ elements: [CELValue]) {
         let place = self.place(of: loop)
+        self.iterations[loop.text] = Self.names(of: elements).map { "\(place)[\($0)]" }
+    }
+
+    static func names(of elements: [CELValue]) -> [String] {
         var seen: [String: Int] = [:]
-        self.iterations[loop.text] = elements.map { element in
+        return elements.map { element in
             let name = Self.name(of: element)
             seen[name, default: 0] += 1
-            return "\(place)[\(name)\(seen[name].flatMap { $0 > 1 ? " (\($0))" : nil } ?? "")]"
+            return name + (seen[name].flatMap { $0 > 1 ? " (\($0))" : nil } ?? "")
         }
     }
 
@@ -128,90 +145,40 @@ struct WorkLog: Hashable, Sendable {
         self.earlierCommands[Lane(place: self.place(of: key), target: target)].flatMap { self.earlier?.commands[$0] }
     }
 
-    /// Returns the same command of the same step for an element that is no longer listed, and may only have changed its form.
-    func earlierCommandOfOtherElement(like act: Action) -> EarlierWork.Command? {
-        guard act.effectClass.isMutating, act.step.text.contains("[") else {
-            return nil
-        }
-        let digest = act.digest
-        return self.earlier?.commands.first { command in
-            guard command.target == act.target, command.digest == digest, let end = command.place.lastIndex(of: "]"),
-                StepKey(command.place).stepName == act.step.stepName
-            else {
-                return false
-            }
-            return !self.iterations.values.contains { $0.contains(String(command.place[...end])) }
-        }
-    }
-
-    /// Returns a step that was sent again to the command's target, earlier in the same list.
-    func resentStep(before command: EarlierWork.Command) -> String? {
-        self.resent.first { $0.target == command.target && command.place.hasPrefix($0.place.list) }?.place
-    }
-
     func hasTakenDown(_ target: NodeName?) -> Bool {
         self.takenDown.contains(target)
     }
 
-    fileprivate mutating func supersede(_ key: StepKey, on target: NodeName?) {
-        let lane = Lane(place: self.place(of: key), target: target)
-        if self.earlierCommands[lane] != nil {
-            self.resent.append(lane)
-        }
+    func hasSentChange(as run: RunID) -> Bool {
+        self.entries.contains { $0.command.run == run && $0.command.effect.isMutating && $0.result != .notSent }
     }
 
-    /// Records an iteration or call as done if the earlier run finished it, and returns whether it did.
-    fileprivate mutating func skip(_ block: StepKey, hasUndo: Bool) -> Bool {
-        let place = self.place(of: block)
-        guard self.earlierFinished.contains(place) else {
-            return false
+    /// Takes over the commands of an iteration or call, and returns the run that sent the last one.
+    mutating func skip(_ block: StepKey, hasUndo: Bool) -> RunID? {
+        let prefix = self.place(of: block) + "/"
+        var run: RunID?
+        for (index, command) in (self.earlier?.commands ?? []).enumerated() where command.place.hasPrefix(prefix) {
+            self.progress?.skip(index, stop: .ended, at: self.time)
+            self.add(self.progress?.commands[index] ?? command, key: block, .step, .succeeded)
+            run = command.run
         }
-        self.finished.insert(place)
-        self.skippedUndos += hasUndo ? [block] : []
-        for command in self.earlier?.commands ?? [] where command.place.hasPrefix(place + "/") {
-            self.add(command, key: block, .step, .succeeded)
-        }
-        return true
+        self.skippedUndos += hasUndo && run != nil ? [block] : []
+        return run
     }
 
     // MARK: Recording
 
-    mutating func record(_ act: Action, of run: RunID, _ result: Result, report: CommandReport?, isReversal: Bool) {
-        if act.effectClass.takesDown {
-            self.takenDown.insert(act.target)
-        }
-        var output: EarlierWork.Output?
-        if let report, case .exited(let status) = report.ending, act.isDone(with: status) {
-            output = EarlierWork.Output(
-                status: status,
-                standardOutput: report.standardOutput,
-                standardError: report.standardError,
-                isCut: report.isOutputCut,
-                headers: report.headers
-            )
-        }
-        let owner = isReversal ? act.step.reversedStep : act.step
-        let command = EarlierWork.Command(
-            run: run,
-            place: self.place(of: owner),
-            target: act.target,
-            summary: act.summary,
-            digest: act.digest,
-            effect: act.effectClass,
-            state: .done,
-            output: output
-        )
-        self.add(
-            command,
-            key: act.step,
-            owner.isFailureHandling ? .failureHandling : isReversal ? .reversal : .step,
-            result
-        )
-    }
-
-    fileprivate mutating func add(_ command: EarlierWork.Command, key: StepKey, _ role: Entry.Role, _ result: Result) {
+    fileprivate mutating func add(
+        _ command: EarlierWork.Command,
+        key: StepKey,
+        _ role: Entry.Role,
+        _ result: Result,
+        isReversal: Bool = false
+    ) {
         self.time += 1
-        self.entries.append(Entry(command: command, key: key, role: role, result: result, time: self.time))
+        self.entries.append(
+            Entry(command: command, key: key, role: role, isReversal: isReversal, result: result, time: self.time)
+        )
     }
 
     /// Records an operator's finding about a command that ended in doubt.
@@ -234,65 +201,73 @@ struct WorkLog: Hashable, Sendable {
         self.entered[place] = self.entered[place] ?? self.time
     }
 
-    mutating func begin(_ key: StepKey, on targets: [NodeName]) {
-        self.targets[self.place(of: key)] = targets
-    }
-
-    mutating func finish(_ block: StepKey) {
-        self.finished.insert(self.place(of: block))
-    }
-
-    fileprivate mutating func applyBaselines(to reports: [ProbeReport], of key: StepKey) -> [ProbeReport] {
-        let place = self.place(of: key)
-        let baselines = self.earlier?.baselines.filter { $0.place == place } ?? []
-        self.time += 1
-        return reports.map { report in
-            let facts = baselines.first { $0.target == report.target }?.facts ?? report.facts
-            let result = EarlierWork.Baseline(place: place, target: report.target, facts: facts)
-            self.probes.append(Probe(result: result, time: self.time))
-            return ProbeReport(target: report.target, facts: facts)
+    mutating func record(_ choice: StepChoice, _ value: [String], at place: String) {
+        switch choice {
+        case _ where !self.isRecording: break
+        case .when: self.guards[place] = value
+        case .verb: self.choices[place] = value
         }
     }
 }
 
 extension RunContext {
+    /// Returns a step's place, which for an undo or a cleanup is that of the step that it reverses.
+    func place(of step: StepMachine) -> String {
+        self.work?.value.place(of: step.planned.isReversal(in: self.plan) ? step.key.reversedStep : step.key) ?? ""
+    }
+
     mutating func recordEntry(of step: StepMachine) {
         if self.work != nil {
             let role = self.plan[step.state.region].role
             self.work?.value.enter(step.key, as: role)
+            self.predictFacts(at: step)
         }
     }
 
-    /// Returns a probe's reports, with the earlier run's values where a later check compares with them.
-    mutating func applyingBaselines(to reports: [ProbeReport], of key: StepKey) -> [ProbeReport] {
-        self.work?.value.applyBaselines(to: reports, of: key) ?? reports
+    mutating func record(_ act: Action, of step: StepMachine, _ result: WorkLog.Result, report: CommandReport?) {
+        let (command, now) = (self.command(for: act, of: step, report: report), self.now)
+        let isReversal = step.planned.isReversal(in: self.plan)
+        let role: WorkLog.Entry.Role = step.key.isFailureHandling ? .failureHandling : isReversal ? .reversal : .step
+        self.work?.value.add(command, key: act.step, role, result, isReversal: isReversal)
+        if !isReversal {
+            self.work?.value.moments[command.lane] = now
+        }
+        if act.effectClass.takesDown, result != .notSent {
+            self.work?.value.takenDown.insert(act.target)
+        }
     }
 
-    mutating func supersedeEarlierWork(of key: StepKey, on target: NodeName?) {
-        self.work?.value.supersede(key, on: target)
-    }
-
-    mutating func recordReuse(of earlier: EarlierWork.Command, as act: Action) {
-        var command = earlier
-        (command.place, command.digest, command.state) = (self.work?.value.place(of: act.step) ?? "", act.digest, .done)
+    mutating func recordReuse(of earlier: EarlierWork.Command, as act: Action, of step: StepMachine) {
+        var command = self.command(for: act, of: step)
+        (command.run, command.output) = (earlier.run, earlier.output)
+        (command.secrets, command.file) = (earlier.secrets ?? command.secrets, earlier.file ?? command.file)
         self.work?.value.add(command, key: act.step, .step, .succeeded)
-        self.note(.reused(act.step, act.target, reason: "\(earlier.summary) was done in run \(earlier.run)"))
+        let how = earlier.run == self.binding.run ? "is skipped on request" : "was done in run \(earlier.run)"
+        self.note(.reused(act.step, act.target, reason: "\(earlier.summary) \(how)"))
     }
 
-    /// Skips an iteration or a call with this body if the earlier run finished it, and returns whether it did.
-    mutating func skipsFinished(_ block: StepKey, body: RegionID) -> Bool {
-        guard self.binding.retry != nil else {
-            return false
+    mutating func recordReading(_ results: [EarlierWork.Reading.Result], of key: StepKey, nodeVariables: [String] = [])
+    {
+        guard self.work?.value.isRecording == true, let place = self.work?.value.place(of: key) else {
+            return
         }
-        let plan = self.plan
-        let hasUndo = plan[body].states.contains { plan.holds(in: $0) { $0.undo != nil } }
-        guard self.work?.value.skip(block, hasUndo: hasUndo) == true else {
-            return false
+        var reading = EarlierWork.Reading(run: self.binding.run, place: place)
+        // An attempt that an operator chose has only the targets that had failed.
+        let first = key.firstAttempt == key ? nil : self.work?.value.readings[place.firstVisit]?.results
+        reading.results = first?.map { old in results.first { $0.target == old.target } ?? old } ?? results
+        reading.nodeVariables = nodeVariables
+        self.work?.value.readings[place.firstVisit] = reading
+    }
+
+    mutating func recordFacts(readBy expressions: [Expression], at place: String) {
+        if self.work?.value.isRecording == true, case let reports = expressions.flatMap(self.facts), !reports.isEmpty {
+            self.work?.value.facts[place, default: []] += reports
         }
-        let place = self.work?.value.place(of: block) ?? ""
-        let run = self.work?.value.entries.last?.command.run.text ?? ""
-        self.note(.reused(block, nil, reason: "\(place) was done in run \(run)"))
-        return true
+    }
+
+    mutating func recordConfirmation(of step: StepMachine) {
+        let (place, run) = (self.place(of: step), self.binding.run)
+        self.work?.value.confirmed[place] = run
     }
 }
 

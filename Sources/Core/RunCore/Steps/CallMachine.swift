@@ -29,7 +29,8 @@ struct CallMachine: Hashable, Sendable {
         guard case .call(let action) = step.planned.state.action else {
             return nil
         }
-        guard !context.skipsFinished(step.key, body: action.regions.main) else {
+        if context.work != nil, context.decide(about: Block(call: step)) == .skip {
+            context.skip(Block(call: step))
             var completion = StepCompletion(.succeeded)
             completion.runOutcome = .succeeded
             let kept = context.work.flatMap { $0.value.outputs[$0.value.place(of: step.key)] } ?? [:]
@@ -126,6 +127,7 @@ struct CallMachine: Hashable, Sendable {
             let facts = outputs.facts(in: runbook.value.outer, of: step.key.stepName)
             if let place = context.work?.value.place(of: step.key) {
                 context.work?.value.outputs[place] = facts
+                context.recordReading([.init(target: nil, facts: facts)], of: step.key)
             }
             completion.outputs = CopyOnWriteBox(outputs.record(of: facts, step.key.stepName, context))
             return completion

@@ -144,7 +144,7 @@ struct LoopMachine: Hashable, Sendable {
         switch ending {
         case .completed:
             self.outcomes[index] = .succeeded
-            context.work?.value.finish(StepKey("\(step.key)[\(index)]"))
+            context.finish(Block(iteration: index, of: step, element: self.elements[index]))
         case .cancelled: self.outcomes[index] = .cancelled
         case .finished(let finish):
             self.outcomes[index] = .succeeded
@@ -173,9 +173,15 @@ struct LoopMachine: Hashable, Sendable {
         let width = max(1, self.serial.resolved(of: self.elements.count))
         while self.running.count < width, self.mayBegin(action) {
             let index = self.next
+            let block = context.work == nil ? nil : Block(iteration: index, of: step, element: self.elements[index])
+            let answer = block.map { context.decide(about: $0) }
+            guard answer != .pending else {
+                return nil
+            }
             self.next += 1
             context.name(iteration: index, of: step.key, among: self.elements)
-            if context.work != nil, context.skipsFinished(StepKey("\(step.key)[\(index)]"), body: action.body) {
+            if let block, answer == .skip {
+                context.skip(block)
                 self.outcomes[index] = .succeeded
                 continue
             }

@@ -48,7 +48,7 @@ extension StepMachine {
             // A retry can skip the call only if it has the call's outputs.
             let lacksOutputs = completion?.outputs == nil && self.planned.state.action.callOutputs != nil
             if completion?.runOutcome == .succeeded, !lacksOutputs {
-                context.work?.value.finish(self.key)
+                context.finish(Block(call: self))
             }
             return self.adjusted(completion)
         case .paused, .guarding, .preparing, .probing, .asking, .notifying, .pausing, .over: return nil

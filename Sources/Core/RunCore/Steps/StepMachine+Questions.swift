@@ -16,12 +16,15 @@ extension StepMachine {
         } catch {
             return StepCompletion(.refused, reason: error.message)
         }
+        let earlier = context.progress?.trace.confirmed[context.place(of: self)]
+        let remark =
+            earlier.map { "\n\nThis step was already done in run \($0). Confirm it if that still holds." } ?? ""
         let gate = Gate(
             kind: .manualStep,
             answers: [.done, .cannotDo],
             step: self.key,
             title: self.planned.state.title ?? self.planned.state.step.text,
-            message: context.text(of: action.message) + inputs.paragraph,
+            message: context.text(of: action.message) + remark + inputs.paragraph,
             from: action.from,
             needed: 1,
             deadline: context.now + action.timeout,
@@ -123,6 +126,7 @@ extension StepMachine {
         guard var completion = self.failure?.value.adding(answer) else {
             var completion = StepCompletion(vote.decision == .done ? .succeeded : .failed, reason: answer)
             if vote.decision == .done {
+                context.recordConfirmation(of: self)
                 completion.approval = CopyOnWriteBox(Approval(people: [], inputs: gate.agreed))
             }
             return completion

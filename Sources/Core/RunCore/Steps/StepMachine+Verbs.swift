@@ -98,11 +98,6 @@ extension StepMachine {
             } catch {
                 return StepCompletion(.refused, reason: error.reason)
             }
-            if self.planned.isMutating, context.work != nil, !self.planned.isReversal(in: context.plan),
-                !self.key.isFailureHandling
-            {
-                context.work?.value.begin(self.key, on: nodes)
-            }
             var command = CommandMachine(
                 targets: action.targets == nil ? [nil] : nodes,
                 outputLimit: context.outputShare(of: nodes.count, in: self.planned.state),

@@ -291,6 +291,10 @@ struct StepMachine: Hashable, Sendable {
     }
 
     private mutating func passGuard(_ context: inout RunContext) -> StepCompletion? {
+        self.comparing(.when, &context) { $0.followGuard(&$1) }
+    }
+
+    private mutating func followGuard(_ context: inout RunContext) -> StepCompletion? {
         guard let guardExpression = self.planned.state.when else {
             return self.prepare(&context)
         }
@@ -321,6 +325,10 @@ struct StepMachine: Hashable, Sendable {
     }
 
     private mutating func work(_ context: inout RunContext) -> StepCompletion? {
+        self.comparing(.verb, &context) { $0.beginVerb(&$1) }
+    }
+
+    private mutating func beginVerb(_ context: inout RunContext) -> StepCompletion? {
         if let expression = self.planned.state.timeout, context.decidedValue(of: expression) != nil {
             guard let length = self.length(expression, context) else {
                 return StepCompletion(

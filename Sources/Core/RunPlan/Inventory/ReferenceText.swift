@@ -45,6 +45,16 @@ package enum ReferenceText {
         text.utf8.contains(UInt8(ascii: "<")) && text.utf8.contains(self.prefix.utf8.dropLast())
     }
 
+    /// Returns the references in a text.
+    package static func references(in text: String) -> [String] {
+        var names: [String] = []
+        _ = self.replacing(in: text) { name in
+            names.append(name)
+            return nil
+        }
+        return names.filter { !$0.isEmpty }.map(self.reference(to:))
+    }
+
     /// Seals the references in a text from the configuration.
     package static func sealed(_ text: String) -> String {
         self.replacing(in: text) { $0.isEmpty ? nil : self.reference(to: $0 + self.seal(of: $0)) }

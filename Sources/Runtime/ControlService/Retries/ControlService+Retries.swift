@@ -68,7 +68,7 @@ extension ControlService {
         guard !preview.hasCertainQuestion || retry.options.unattended != true else {
             throw ControlFailure(
                 .conflict,
-                "the retry of run \(preview.run) must ask whether to send a command again; retry without --yes, or choose a step with --from"
+                "the retry of run \(preview.run) must ask a question; retry without --yes, or repeat the work with --from STEP or --start-over"
             )
         }
         return prepared.work
@@ -109,20 +109,39 @@ extension ControlService {
             )
         }
         let isStartingOver = options.startOver ?? false
-        var preview = RetryPreview(of: plan, running: current.plan, isStartingOver: isStartingOver)
+        let order = binding.order(running: current, options)
+        var retry = try self.previewedBinding(of: order, for: principal)
+        var work = isStartingOver ? plan.workToStartOver : try await self.engine.work(of: plan, for: retry)
+        work.isUnattended = options.unattended ?? false
+        retry.retry = work
+        var preview = RetryPreview(of: plan, try RetryForecast(of: retry, after: plan), isStartingOver: isStartingOver)
         preview.difference = current.difference(from: own)
         preview.editDigest =
             preview.difference.isEmpty
             ? nil : ContentDigest(of: (preview.difference.joined() + current.source).utf8).short
         preview.storedFrom = runbook == nil && loaded == nil && !binding.plan.isAdHoc ? binding.plan.source : nil
-        var work = isStartingOver ? EarlierWork(run: run) : plan.work
-        work.cleanups = plan.work.cleanups
-        work.isUnattended = options.unattended ?? false
-        return PreparedRetry(preview: preview, order: binding.order(running: current, options), work: work)
+        return PreparedRetry(preview: preview, order: order, work: work)
+    }
+
+    /// Binds an order to the current settings and nodes; its start validates it.
+    private func previewedBinding(of order: ManualRunOrder, for principal: Principal) throws -> RunBinding {
+        let configuration = try self.configuration.cluster(named: order.cluster)
+        let plan = ResolvedPlan(order.plan, by: configuration).plan
+        let binding = RunBinding(
+            run: "NEW-RUN",
+            plan: plan,
+            parameters: order.parameters,
+            inventory: configuration.inventory(for: plan),
+            requestedBy: principal.name,
+            requesterMayApprove: true,
+            secrets: order.secrets
+        )
+        try principal.require(.read, on: plan.runbook, inEach: configuration.clusterNames(of: binding))
+        return binding
     }
 
     private func requireRetryable(_ plan: RetryPlan, _ options: RetryOptions) async throws {
-        let run = plan.work.run
+        let run = plan.machine.binding.run
         guard let outcome = plan.machine.outcome else {
             let fix =
                 plan.machine.pause == nil ? "wait for its end, or cancel it" : "to continue it: selfheal resume \(run)"

@@ -169,13 +169,6 @@ struct DryRunDriver {
             self.machine.assumeChange()
             self.guardRails?.assumeUnknownChange()
         }
-        let roles = gate.from.compactMap { if case .role(let role) = $0 { role } else { nil } }
-        let named = gate.from.compactMap { if case .person(let name) = $0 { name } else { nil } }
-        // The run may turn down the vote of its requester, so every named person votes.
-        let people = roles.isEmpty && !named.isEmpty ? named : (1...gate.needed).map { PersonName("approver-\($0)") }
-        return people.map { person in
-            let vote = Vote(person: person, roles: roles, decision: gate.answers[0], digest: gate.digest, comment: "")
-            return .voted(gate.step, vote, at: self.now)
-        }
+        return gate.assumedVotes.map { .voted(gate.step, $0, at: self.now) }
     }
 }

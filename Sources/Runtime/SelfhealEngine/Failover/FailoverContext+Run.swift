@@ -62,7 +62,7 @@ extension RunBinding {
     /// The run that holds the failover lock for this one, which for a retry is the run that took it.
     var failoverLockHolder: RunID {
         let lock = (FailoverCommand.prefix + ["lock", ""]).joined(separator: " ")
-        return self.retry?.commands.last { $0.summary.hasPrefix(lock) }?.run ?? self.run
+        return self.retry?.commands.last { $0.state.isCompleted && $0.summary.hasPrefix(lock) }?.run ?? self.run
     }
 }
 

@@ -24,6 +24,7 @@ extension RunSecrets {
             masking: configured.values(usableBy: binding),
             unrelated: configured.all + read
         )
+        self.fingerprint = SecretFingerprint.of
     }
 
     /// Reads the secret parameters of a run.

@@ -1,0 +1,142 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// Takes places apart; see ``EarlierWork``.
+extension String {
+    /// The places of the iterations and calls around this place, outermost first.
+    var enclosingPlaces: [String] {
+        self.utf8.indices.filter { self.utf8[$0] == UInt8(ascii: "/") }.map { String(self[..<$0]) }
+    }
+
+    /// The place without elements and visit numbers, which names a step of the plan.
+    var stepPath: String {
+        self.split(separator: "/").map { $0.prefix { $0 != "[" && $0 != "#" } }.joined(separator: "/")
+    }
+
+    var firstVisit: String {
+        self.list + StepKey(self).stepName.text
+    }
+
+    /// Whether this is the given place, a later visit of it, or a place inside it.
+    func isWithin(_ place: String) -> Bool {
+        self.utf8.starts(with: place.utf8)
+            && self.utf8.dropFirst(place.utf8.count).first.map("/[#".utf8.contains) ?? true
+    }
+
+    func isInside(anyOf blocks: Set<String>) -> Bool {
+        !blocks.isEmpty && self.enclosingPlaces.contains(where: blocks.contains)
+    }
+}
+
+/// Determines which commands can depend on each other.
+struct Dependence: Hashable, Sendable {
+    /// The names of the nodes and of the parallel branches.
+    private let separate: Set<String>
+
+    init(in binding: RunBinding) {
+        var names = binding.inventory.nodes.map(\.name.text)
+        for case .parallel(let action) in binding.plan.states.map(\.state.action) {
+            names += action.branches.map(\.name)
+        }
+        self.separate = Set(names)
+    }
+
+    /// Returns `false` only for two targets of one step, two parallel branches, or iterations on different nodes.
+    func links(_ first: WorkLog.Lane, _ second: WorkLog.Lane) -> Bool {
+        let isElsewhere = first.target != nil && second.target != nil && first.target != second.target
+        let parts = zip(first.place.split(separator: "/"), second.place.split(separator: "/"))
+        guard let (left, right) = parts.first(where: { $0 != $1 }) else {
+            return !isElsewhere
+        }
+        guard let open = left.firstIndex(of: "["), right.hasPrefix(left[...open]) else {
+            return true
+        }
+        let elements = [left, right].map { String($0.dropFirst(left[...open].count).dropLast()) }
+        return !isElsewhere && !elements.allSatisfy(self.separate.contains)
+    }
+}
+
+extension Plan {
+    /// The steps of the main list and of the lists in it, in file order, each with its `stepPath`.
+    var stepPaths: [(path: String, id: StateID)] {
+        self.stepPaths(in: Plan.main, prefix: "")
+    }
+
+    private func stepPaths(in region: RegionID, prefix: String) -> [(path: String, id: StateID)] {
+        let role = self[region].role
+        let prefix = prefix + (role == .onFailure ? "on_failure/" : role == .finally ? "finally/" : "")
+        return self[region].states.enumerated().flatMap { index, state in
+            [(path: prefix + state.step.text, id: StateID(region: region, index: index))]
+                + state.action.regions.flatMap { self.stepPaths(in: $0, prefix: "\(prefix)\(state.step)/") }
+        }
+    }
+
+    func changesSomething(in state: PlanState) -> Bool {
+        self.holds(in: state, \.isChange)
+    }
+
+    /// Returns the states of a list that follow from these destinations while no step fails.
+    func path(from destinations: [Destination], in region: RegionID) -> (states: Set<Int>, canSucceed: Bool) {
+        var (states, canSucceed, pending) = (Set<Int>(), false, destinations)
+        while let destination = pending.popLast() {
+            canSucceed = canSucceed || destination == .end
+            guard case .state(let index) = destination, states.insert(index).inserted else {
+                continue
+            }
+            let state = self[region].states[index]
+            canSucceed = canSucceed || state.finishesWell
+            pending += state.nextOnSuccess + (state.when == nil ? [] : [state.routes.succeeded])
+        }
+        return (states, canSucceed)
+    }
+
+    /// Whether only a failure leads to a step, or it leads only to a failure.
+    func isOnFailureRoute(_ id: StateID) -> Bool {
+        let whole = self.path(from: [.state(0)], in: id.region)
+        return !whole.states.contains(id.index)
+            || whole.canSucceed && !self.path(from: [.state(id.index)], in: id.region).canSucceed
+    }
+}
+
+extension PlanState {
+    var isChange: Bool {
+        self.action.effect?.isMutating == true
+    }
+
+    var finishesWell: Bool {
+        if case .finish(let outcome, _) = self.action { !outcome.isEarly } else { false }
+    }
+
+    /// The expressions that select its branch, targets, elements, arguments or values.
+    var choosingExpressions: [Expression] {
+        switch self.action {
+        case .run(let action): action.targets.map { [$0.nodes] } ?? []
+        case .forEach(let action): [action.elements]
+        case .choose, .call, .set: self.action.preparedExpressions
+        default: []
+        }
+    }
+
+    /// The templates from which its command or request is rendered.
+    var sentTemplates: [Template] {
+        switch self.action {
+        case .request(let action): return [action.url] + action.headers.map(\.value) + [action.body].compactMap { $0 }
+        case .run(let action):
+            let setting = (action.environment ?? []).map(\.value) + [action.directory, action.input].compactMap { $0 }
+            switch action.command {
+            case .service: return setting
+            case .command(let words): return words + setting
+            case .script(_, let environment): return environment.map(\.value) + setting
+            }
+        default: return []
+        }
+    }
+
+    var sentExpressions: [CELExpression] {
+        self.sentTemplates.flatMap(\.cel.interpolations).map(\.expression)
+    }
+}

@@ -1,0 +1,167 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+import RunVocabulary
+
+/// The decisions of a retry if its readings are those of the earlier run, and its commands and checks succeed.
+///
+/// They come from a dry run of the retry's own machine, which contacts no host and answers each question with yes.
+package struct RetryForecast: Sendable {
+    package struct Line: Hashable, Sendable {
+        package enum Kind: Hashable, Sendable {
+            case skipped
+            /// It is skipped if a check passes.
+            case checked
+            case asked
+            /// It is the subject of the question before it.
+            case sentIfAgreed
+            case sent
+            case refused
+        }
+
+        package let kind: Kind
+        package fileprivate(set) var text: String
+        fileprivate let step: StepKey
+    }
+
+    struct State: Hashable, Sendable {
+        /// The facts with which the earlier run made its choices, by place.
+        fileprivate let facts: [String: [ProbeReport]]
+        /// The nodes that have such facts now.
+        fileprivate var nodes: [NodeName] = []
+        fileprivate var lines: [Line] = []
+    }
+
+    /// Far more than a run on a thousand nodes needs.
+    private static let eventLimit = 200_000
+
+    package private(set) var lines: [Line] = []
+    /// Whether a question or a refusal depends on no undecided value.
+    package private(set) var willAsk = false
+    private var machine: RunMachine
+    private var now: Instant
+
+    package init(of retry: RunBinding, after plan: RetryPlan) throws(ReplayError) {
+        self.machine = RunMachine(dryRunOf: retry)
+        self.now = plan.machine.knowledge.now
+        let trace = retry.retry?.trace
+        let facts = plan.log.facts.filter {
+            trace?.guards[$0.key] != nil || trace?.choices[$0.key] != nil || trace?.readings[$0.key] != nil
+        }
+        self.machine.updateDryRun { $0.work?.value.progress?.forecast = State(facts: facts) }
+        self.machine.assumeChange()
+        var inbox: ArraySlice<RunEvent> = [.started(at: self.now)]
+        for _ in 0..<Self.eventLimit {
+            guard let event = inbox.popFirst() ?? self.machine.wakeAt.map({ .clockReached(at: $0) }) else {
+                break
+            }
+            self.now = max(self.now, event.moment)
+            for case .effect(let effect) in try self.machine.handleDryRun(event) {
+                inbox += self.answers(to: effect)
+            }
+        }
+        self.collectLines()
+    }
+
+    private mutating func answers(to effect: RunEffect) -> [RunEvent] {
+        switch effect {
+        case .observe(let request, let nodes):
+            return [.observed(request, reports: nodes.map(ProbeReport.undecided), at: self.now)]
+        case .act(let act):
+            return [
+                .began(act.effect, at: self.now), .ended(act.effect, self.machine.assumeSuccess(of: act), at: self.now),
+            ]
+        case .notify(let notice):
+            return [
+                .notified(
+                    notice.id,
+                    deliveries: notice.channels.map { Delivery(channel: $0, failure: nil) },
+                    at: self.now
+                )
+            ]
+        case .openGate(let gate) where gate.kind != .failure:
+            return gate.assumedVotes.map { .voted(gate.step, $0, at: self.now) }
+        default: return []
+        }
+    }
+
+    private mutating func collectLines() {
+        let context = self.machine.knowledge
+        // A question after a change that may not be sent may not be asked.
+        var isCertain = true
+        for var line in context.progress?.forecast?.lines ?? [] {
+            let conditions = self.machine.conditions(of: line.step)
+            let isDecided = conditions.isEmpty && !line.text.contains("${{")
+            let isQuestion = line.kind == .asked || line.kind == .refused
+            self.willAsk = self.willAsk || isQuestion && isCertain && isDecided
+            isCertain = isCertain && (isDecided || line.kind == .skipped || line.kind == .checked)
+            line.text += conditions.map { ", \($0)" }.joined()
+            self.lines.append(line)
+        }
+        guard self.machine.outcome?.isEarly != false, context.progress?.questions.refusal == nil else {
+            return
+        }
+        // The earlier readings lead to a failure, so only fresh ones can tell what follows.
+        let entered = Set((context.work?.value.entered ?? [:]).keys.map(\.stepPath))
+        for state in context.plan[Plan.main].states
+        where context.plan.changesSomething(in: state)
+            && (!entered.contains(state.step.text) || context.failedStep.isWithin(state.step.text))
+        {
+            let text = "step '\(state.step)', if fresh readings lead to it"
+            self.lines.append(Line(kind: .sent, text: text, step: StepKey(state.step.text)))
+        }
+    }
+}
+
+extension RunContext {
+    var isForecast: Bool {
+        self.isDryRun && self.progress?.forecast != nil
+    }
+
+    mutating func predict(_ kind: RetryForecast.Line.Kind, _ text: @autoclosure () -> String, at step: StepKey) {
+        if self.isForecast {
+            self.work?.value.progress?.forecast?.lines.append(RetryForecast.Line(kind: kind, text: text(), step: step))
+        }
+    }
+
+    /// Gives the nodes the facts that the earlier run saw at this step.
+    mutating func predictFacts(at step: StepMachine) {
+        guard self.isForecast, let nodes = self.progress?.forecast?.nodes else {
+            return
+        }
+        let reports = self.progress?.forecast?.facts[self.place(of: step)] ?? []
+        self.observe(nodes.map(ProbeReport.undecided) + reports)
+        self.work?.value.progress?.forecast?.nodes = reports.compactMap(\.target)
+    }
+
+    /// Returns the earlier result of a reading, and the success of an `ensure`; `nil` in a real run.
+    func predictedResult(of step: StepMachine) -> StepCompletion? {
+        guard self.isForecast else {
+            return nil
+        }
+        switch step.planned.state.action {
+        case .choose(let action) where action.form == .ensure:
+            var completion = StepCompletion(.succeeded)
+            completion.next = action.branches.first?.next
+            return completion
+        case .probe, .run, .request:
+            let reading = step.planned.isMutating ? nil : self.progress?.trace.readings[self.place(of: step).firstVisit]
+            return reading.map { self.completion(of: step, with: $0.results) }
+        default: return nil
+        }
+    }
+}
+
+extension Gate {
+    /// As many votes of eligible people as a preview needs to pass it.
+    package var assumedVotes: [Vote] {
+        let roles = self.from.compactMap { if case .role(let role) = $0 { role } else { nil } }
+        let named = self.from.compactMap { if case .person(let name) = $0 { name } else { nil } }
+        // The run may turn down the vote of its requester, so every named person votes.
+        let people = roles.isEmpty && !named.isEmpty ? named : (1...self.needed).map { PersonName("approver-\($0)") }
+        return people.map {
+            Vote(person: $0, roles: roles, decision: self.answers[0], digest: self.digest, comment: "")
+        }
+    }
+}

@@ -1,0 +1,79 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Selects the readings and choices with which a retry compares its own.
+///
+/// Those that no change followed are left out: the retry simply makes them again.
+extension RetryPlan {
+    func trace(before commands: [EarlierWork.Command], adding addedSteps: [String]) -> EarlierWork.Trace {
+        let inherited = self.log.earlier?.trace ?? EarlierWork.Trace()
+        let changes = commands.filter { $0.state != .repeated }
+        func kept(_ own: [String: [String]], _ older: [String: [String]]) -> [String: [String]] {
+            older.merging(own) { first, _ in first }.filter { !self.changes(changes, after: $0.key).isEmpty }
+        }
+        var trace = EarlierWork.Trace()
+        trace.guards = kept(self.log.guards, inherited.guards)
+        trace.choices = kept(self.log.choices, inherited.choices)
+        // An iteration counts as entered once it has finished.
+        let entered = Set(inherited.entered).union(self.log.entered.keys).union(self.log.finished.keys)
+        trace.entered = entered.union(self.finished).filter { !$0.isInside(anyOf: self.finished) }.sorted()
+        trace.inputs = inherited.inputs.merging(self.log.finished) { $1 }.filter { self.finished.contains($0.key) }
+        trace.confirmed = inherited.confirmed.merging(self.log.confirmed) { $1 }
+        trace.addedSteps = Set(inherited.addedSteps + addedSteps).sorted()
+        let namesRun = commands.contains { $0.hasRunID == true && $0.state.isCompleted }
+        trace.runID = namesRun ? self.machine.knowledge.idInExpressions : nil
+
+        let compared = self.machine.binding.plan.comparedSteps
+        for place in Set(inherited.readings.keys).union(self.log.readings.keys) {
+            // The oldest reading counts for as long as a change of its run is in effect.
+            let readings = [inherited.readings[place], self.log.readings[place]].compactMap { reading in
+                reading.flatMap {
+                    self.assess($0, among: changes, isCompared: compared.contains(StepKey(place).stepName))
+                }
+            }
+            trace.readings[place] = readings.first(where: \.mayBeAltered) ?? readings.last
+        }
+        return trace
+    }
+
+    /// Returns the commands of a step and of the later ones that depend on it; none for a step in a finished block.
+    private func changes(_ all: [EarlierWork.Command], after place: String) -> some Collection<EarlierWork.Command> {
+        let (time, lane) = (self.log.entered[place] ?? 0, WorkLog.Lane(place: place, target: nil))
+        return (place.isInside(anyOf: self.finished) ? [] : all).lazy.filter {
+            self.time(of: $0) > time && self.dependence.links(lane, $0.lane)
+        }
+    }
+
+    /// Returns `nil` if no change followed the reading.
+    private func assess(
+        _ reading: EarlierWork.Reading,
+        among changes: [EarlierWork.Command],
+        isCompared: Bool
+    ) -> EarlierWork.Reading? {
+        let later = Array(self.changes(changes, after: reading.place))
+        // The outputs of a call that changed something are no reading.
+        guard !later.isEmpty, !self.commands.contains(where: { $0.place.isWithin(reading.place) }) else {
+            return nil
+        }
+        var reading = reading
+        reading.mayBeAltered = later.contains {
+            $0.run == reading.run && ($0.state.isCompleted || $0.place.isInside(anyOf: self.finished))
+        }
+        for (index, result) in reading.results.enumerated() where isCompared {
+            // A change that is sent again must be verified against a fresh reading.
+            let own = later.filter { result.target == nil || $0.target ?? result.target == result.target }
+            let awaited = own.first { $0.effect == .restarts } ?? own.last(where: \.state.isCompleted)
+            reading.results[index].isBaseline =
+                awaited.map { awaited in
+                    !changes.contains {
+                        self.endsPrefix($0) && self.time(of: $0) <= self.time(of: awaited)
+                            && self.dependence.links($0.lane, awaited.lane)
+                    }
+                } ?? false
+        }
+        return reading
+    }
+}

@@ -1,0 +1,143 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// Builds the ``EarlierWork`` of a retry, with the differences that are known before it starts.
+extension RetryPlan {
+    /// The number of bytes of outputs and readings that a retry takes over; further ones are unknown to it.
+    private static let outputLimit = 4 << 20
+
+    /// The work of a retry that skips nothing.
+    package var workToStartOver: EarlierWork {
+        var work = EarlierWork(run: self.machine.binding.run)
+        (work.cleanups, work.trace) = (self.cleanups, EarlierWork.Trace())
+        return work
+    }
+
+    /// The last completed write of each file, which must still be on its host.
+    package var writes: [EarlierWork.Command] {
+        var seen: Set<WorkLog.Lane> = []
+        return self.commands.reversed().filter { command in
+            command.state.isCompleted
+                && command.file.map { seen.insert(WorkLog.Lane(place: $0.path, target: command.target)).inserted }
+                    ?? false
+        }
+    }
+
+    /// Returns the time of a command's end, or of the run's start for one that a still earlier run sent.
+    package func moment(of command: EarlierWork.Command) -> Instant {
+        self.log.moments[command.lane] ?? self.machine.knowledge.startedAt
+    }
+
+    /// Returns the work for a retry with this plan and inventory.
+    ///
+    /// `findings` says what has changed about a command outside the run: a file, a secret, or its node.
+    package func work(for retry: RunBinding, findings: [EarlierWork.Command: String] = [:]) -> EarlierWork {
+        let edit = PlanEdit(from: self.machine.binding.plan, to: retry.plan)
+        var work = self.workToStartOver
+        work.finished = self.finished.sorted()
+        work.commands = self.commands.map { command in
+            let finding = findings[command]
+            var command = command
+            let block = command.place.enclosingPlaces.first(where: self.finished.contains)
+            if block == nil, !command.state.isCompleted, edit.replaces(command.place) {
+                (command.state, command.doubt) = (.repeated, nil)
+            }
+            if command.state.isCompleted || block != nil {
+                command.doubt = command.doubt ?? self.replacement(of: command.target, in: retry.inventory)
+            }
+            if command.state != .repeated {
+                command.doubt = command.doubt ?? finding ?? block.flatMap(edit.change(inside:))
+            }
+            if block != nil {
+                (command.output, command.details) = (nil, nil)
+            }
+            return command
+        }
+        self.addDoubtsOfOrder(to: &work.commands)
+        work.trace = self.trace(before: work.commands, adding: edit.addedSteps)
+        work.outputs = self.log.outputs.filter { self.finished.contains($0.key) }
+        work.dropOutputs(beyond: Self.outputLimit)
+        return work
+    }
+
+    /// Describes how a name has come to mean another machine.
+    private func replacement(of name: NodeName?, in inventory: Inventory) -> String? {
+        guard let name, let old = self.machine.binding.inventory[name], let new = inventory[name] else {
+            return nil
+        }
+        // A pod gets a new address whenever it restarts.
+        let addresses = [old, new].map { node in
+            (node.pod == nil ? node.host : "its pod") + (node.ssh.map { " (SSH \($0.address):\($0.port))" } ?? "")
+        }
+        guard addresses[0] == addresses[1] else {
+            return "the address of \(name) was \(addresses[0]), and is \(addresses[1]) now"
+        }
+        let keys = [old, new].map { Set($0.ssh?.hostKeys ?? []) }
+        return keys.allSatisfy { !$0.isEmpty } && keys[0].isDisjoint(with: keys[1])
+            ? "\(name) has another host key now" : nil
+    }
+
+    /// Whether the retry will send a command or ask about it, whatever it observes.
+    func endsPrefix(_ command: EarlierWork.Command) -> Bool {
+        command.doubt != nil || !command.state.isCompleted && !command.place.isInside(anyOf: self.finished)
+    }
+
+    /// Adds the doubts that follow from a command's position among the others.
+    private func addDoubtsOfOrder(to commands: inout [EarlierWork.Command]) {
+        var lasting: [EarlierWork.Command] = []
+        for (index, command) in commands.enumerated() {
+            let isLinked = { (other: EarlierWork.Command) in self.dependence.links(other.lane, command.lane) }
+            var doubt: String?
+            if command.state == .mustHold {
+                lasting += command.effect == .stops ? [command] : []
+            } else if command.state.isCompleted, !command.isStop, command.effect != .starts {
+                doubt = lasting.first(where: isLinked).map {
+                    "it ran inside the stop \($0.lane.text), and the service may have run since"
+                }
+            } else if command.state == .failed, self.endsPrefix(command) {
+                doubt = commands[index...].first { $0.state.isCompleted && isLinked($0) }.map {
+                    "run \(command.run) went on to '\($0.place)' after '\(command.place)' had failed"
+                }
+            }
+            commands[index].doubt = command.doubt ?? doubt
+        }
+        let open = commands.indices.filter { self.endsPrefix(commands[$0]) }
+        for (index, stop) in commands.enumerated() where stop.isStop && stop.state == .done && stop.doubt == nil {
+            let range = index..<(self.end(ofStop: index) ?? index)
+            let inner = open.first { range.contains($0) && self.dependence.links(stop.lane, commands[$0].lane) }
+            commands[index].doubt = inner.map {
+                "the service was started again, and \(commands[$0].lane.text) can be sent only inside the stop"
+                    + (commands[$0].doubt.map { "; \($0)" } ?? "")
+            }
+        }
+    }
+}
+
+extension EarlierWork {
+    fileprivate mutating func dropOutputs(beyond limit: Int) {
+        var room = limit
+        func fits(_ output: Output?, _ facts: [String: Fact] = [:]) -> Bool {
+            let texts = [output?.standardOutput, output?.standardError].compactMap { $0 } + facts.map { $0 + $1.text }
+            let size = texts.reduce(0) { $0 + $1.utf8.count }
+            guard size <= room else {
+                return false
+            }
+            room -= size
+            return true
+        }
+        for index in self.commands.indices where !fits(self.commands[index].output) {
+            self.commands[index].output = nil
+        }
+        for place in self.finished where !fits(nil, self.outputs?[place] ?? [:]) {
+            self.outputs?[place] = nil
+        }
+        for (place, reading) in (self.trace?.readings ?? [:]).sorted(by: { $0.key < $1.key }) {
+            for (index, result) in reading.results.enumerated() where !fits(result.output, result.facts) {
+                self.trace?.readings[place]?.results[index] = Reading.Result(target: result.target)
+            }
+        }
+    }
+}

@@ -1,0 +1,67 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import TestSupport
+import Testing
+
+/// Changes files, secrets and nodes between a run over a real sshd and its retry.
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+struct RetryFindingTests {
+    @Test(arguments: ["targets: web", "local: true"])
+    func `a retry skips a write only while the file, its secret and its node are unchanged`(place: String) async throws
+    {
+        let host = try await ServiceHost()
+        defer { host.stop() }
+        let (directory, secret) = (host.directory, "the-first-made-up-word")
+        try host.add("web1", role: "web", port: host.port.port, command: ["sleep", "600"])
+        try host.configure("settings: { password: '${PASSWORD}' }")
+        func write(_ text: String, _ name: String) throws {
+            _ = try Selfheal.write(text, name, in: directory)
+        }
+        func run(_ words: String..., password: String = secret) async throws -> (status: Int, text: String) {
+            let result = try await Selfheal.run(
+                host.project.arguments(words),
+                environment: ["PASSWORD": password, "HOME": host.home]
+            )
+            return (Int(result.status), result.output + result.complaint)
+        }
+        let runbook = """
+            runbook: job
+            settings: { password: { type: string, default: "" } }
+            targets: { web: { role: web } }
+            steps:
+              - { id: plain, file: { \(place), path: \(directory)/plain, content: new, mode: "0644" } }
+              - { id: secret, file: { \(place), path: \(directory)/secret, content: "${{ settings.password }}" } }
+              - { id: load, run: { targets: web, script: "echo load >>\(directory)/loads", effect: changes } }
+              - { id: last, run: { targets: web, command: [test, -e, \(directory)/repaired], effect: changes } }
+            """
+        try write(runbook, "job.yaml")
+        let older = String(try await run("run", "job.yaml").text.prefix { $0 != " " })
+        let id = String(try await run("run", "job.yaml").text.prefix { $0 != " " })
+        try write("", "repaired")
+        func expectRefusal(of id: String = id, password: String = secret, naming text: String) async throws {
+            let retry = try await run("retry", id, "--yes", password: password)
+            #expect(retry.status == 1 && retry.text.contains(text) && !retry.text.contains("made-up"), "\(retry)")
+            #expect(host.text(of: "loads") == "load\nload\n")
+        }
+
+        try await expectRefusal(of: older, naming: "run \(id) of 'job' has changed web1 since")
+        try await expectRefusal(password: "another-made-up-word", naming: "may have changed since")
+        for name in ["plain", "secret"] {
+            let content = host.text(of: name)
+            try write("reverted", name)
+            try await expectRefusal(naming: "/\(name) has another content now")
+            try write(content, name)
+        }
+        chmod("\(directory)/plain", 0o600)
+        try await expectRefusal(naming: "was 0644, and is 600 now")
+        chmod("\(directory)/plain", 0o644)
+
+        let retry = try await run("retry", id, "--yes")
+        #expect(
+            retry.status == 0 && host.text(of: "loads") == "load\nload\n" && host.text(of: "secret") == secret,
+            "\(retry)"
+        )
+    }
+}
