@@ -89,6 +89,19 @@ import Testing
         #expect(try retry.drain() == (answer == .resume ? ["install v2 on b1"] : []) + ["b on b1"])
     }
 
+    @Test(arguments: ["v1", "v2"]) func `the readings inside a finished call are compared`(value: String) throws {
+        let called = Self.text([Self.read, Self.step("drain, '${{ \(Self.reading) }}'")]).replacing("mend", with: "c")
+        let failed = try Self.failed(
+            "{ id: part, call: { runbook: c.yaml } }",
+            Self.b,
+            at: "b on b1",
+            calling: ["c.yaml": called]
+        )
+        var retry = try failed.retry()
+        #expect(try retry.drain(printing: ["read on b1": value]) == ["read on b1"] + (value == "v1" ? ["b on b1"] : []))
+        #expect(retry.question.contains(#""drain v1" then, "drain v2" now"#) == (value == "v2"))
+    }
+
     @Test func `a failed command that is not reached needs the operator's word, also after a refusal`() throws {
         let branch = "{ if: \"\(Self.reading) == 'v1'\", then: [\(Self.a), \(Self.b)] }"
         var refused = try Self.failed(Self.read, branch, Self.step("c"), at: "b on b1").retry(isUnattended: true)

@@ -14,6 +14,8 @@ extension EarlierWork {
         package var choices: [String: [String]] = [:]
         /// The places that were entered, except those in finished iterations and calls.
         package var entered: [String] = []
+        /// The iterations and calls that ran to their end, whether or not they are skipped whole.
+        package var ended: [String] = []
         /// The outside values on which each finished iteration or call depended, by place and description.
         package var inputs: [String: [String: String]] = [:]
         /// The run in which each manual step was done, by place.
@@ -30,6 +32,7 @@ extension EarlierWork {
             case guards = "guards"
             case choices = "choices"
             case entered = "entered"
+            case ended = "ended"
             case inputs = "inputs"
             case confirmed = "confirmed"
             case addedSteps = "addedSteps"

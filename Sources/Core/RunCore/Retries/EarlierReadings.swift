@@ -20,8 +20,7 @@ extension RunContext {
         // A called runbook cannot see its caller's lists.
         let around = [""] + place.enclosingPlaces.map { $0 + "/" }
         let lists = around[(around.lastIndex { !$0.hasSuffix("]/") } ?? 0)...]
-        let paths = expressions.flatMap(\.referencedPaths).map(\.path)
-        let steps = Set(paths.filter { $0.count > 1 && $0[0] == "steps" }.map { $0[1] })
+        let steps = expressions.stepsRead
         var scope = Scope()
         for list in lists {
             for entry in progress.variables[list]?.entries ?? [] {
@@ -140,6 +139,13 @@ extension RunContext {
         }
         self.recordReading(reports.map { .init(target: $0.target, facts: $0.facts) }, of: key)
         return reports
+    }
+}
+
+extension [CELExpression] {
+    /// The names of the steps whose results they read.
+    var stepsRead: Set<String> {
+        Set(self.flatMap(\.referencedPaths).map(\.path).filter { $0.count > 1 && $0[0] == "steps" }.map { $0[1] })
     }
 }
 

@@ -69,7 +69,7 @@ extension RunContext {
     {
         let (place, state) = (self.place(of: step), step.planned.state)
         let expressions = choice == .when ? [state.when].compactMap { $0 } : state.choosingExpressions
-        self.recordFacts(readBy: expressions, at: place)
+        self.recordFacts(readBy: state.decidesChanges(in: self.plan) ? expressions : [], at: place)
         guard let fresh = self.value(of: choice, in: state) else {
             return .proceed
         }
@@ -151,7 +151,9 @@ extension RunContext {
         let conditions = choice == .when ? [state.when].compactMap { $0 } : state.branches.map(\.when)
         let first = min((earlier + fresh).compactMap { Int($0) }.min() ?? 0, conditions.count - 1)
         let holds = fresh == ["\(first)"]
-        let hasRejoined = lanes(old.intersection(new)).contains { self.progress?.entered.contains($0.place) == true }
+        let hasRejoined =
+            self.progress?.trace.ended.contains(String(place.list.dropLast())) == true
+            || lanes(old.intersection(new)).contains { self.progress?.entered.contains($0.place) == true }
         return Difference(
             text:
                 "the condition \"\(conditions[first].cel.oneLine.abridged)\" is \(holds) now, and was not for the earlier run",
@@ -179,7 +181,7 @@ extension RunContext {
             added: lanes(of: fresh, notIn: Set(earlier)),
             dropped: dropped,
             unfinished: dropped.filter {
-                isCommand ? progress.index(of: $0) == nil : !progress.entered.contains($0.place)
+                isCommand ? progress.index(of: $0) == nil : !progress.trace.ended.contains($0.place)
             }
         )
     }

@@ -17,9 +17,10 @@ extension RetryPlan {
         var trace = EarlierWork.Trace()
         trace.guards = kept(self.log.guards, inherited.guards)
         trace.choices = kept(self.log.choices, inherited.choices)
-        // An iteration counts as entered once it has finished.
-        let entered = Set(inherited.entered).union(self.log.entered.keys).union(self.log.finished.keys)
-        trace.entered = entered.union(self.finished).filter { !$0.isInside(anyOf: self.finished) }.sorted()
+        let entered = Set(inherited.entered).union(self.log.entered.keys)
+        trace.entered = entered.filter { !$0.isInside(anyOf: self.finished) }.sorted()
+        let ended = self.finished.union(inherited.ended).union(self.log.finished.keys)
+        trace.ended = ended.filter { !$0.isInside(anyOf: self.finished) }.sorted()
         trace.inputs = inherited.inputs.merging(self.log.finished) { $1 }.filter { self.finished.contains($0.key) }
         trace.confirmed = inherited.confirmed.merging(self.log.confirmed) { $1 }
         trace.addedSteps = Set(inherited.addedSteps + addedSteps).sorted()
@@ -54,8 +55,10 @@ extension RetryPlan {
         isCompared: Bool
     ) -> EarlierWork.Reading? {
         let later = Array(self.changes(changes, after: reading.place))
-        // The outputs of a call that changed something are no reading.
-        guard !later.isEmpty, !self.commands.contains(where: { $0.place.isWithin(reading.place) }) else {
+        // The outputs of a call are compared only if the retry enters it and has nothing to send there.
+        guard !later.isEmpty, !self.finished.contains(reading.place),
+            !self.commands.contains(where: { $0.place.isWithin(reading.place) && !$0.state.isCompleted })
+        else {
             return nil
         }
         var reading = reading

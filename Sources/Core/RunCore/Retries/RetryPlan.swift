@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
@@ -183,7 +184,31 @@ package struct RetryPlan: Sendable {
             [.failed, .unverified].contains($0.state) && !$0.place.isInside(anyOf: iterations)
         }
         self.finished.subtract(failed.flatMap(\.place.enclosingPlaces))
+        let calls = self.finished.filter { !$0.hasSuffix("]") && !$0.isInside(anyOf: iterations) }
+        self.finished.subtract(calls.filter(self.mustReadAgain))
         self.finished.formIntersection(self.commands.flatMap(\.place.enclosingPlaces))
         self.finished = self.finished.filter { !$0.isInside(anyOf: self.finished) && !StepKey($0).isFailureHandling }
+    }
+
+    /// Whether a finished call's own readings decided its changes or outputs, so that the retry enters it to compare them.
+    ///
+    /// A call that has made and ended a temporary change, such as a stop, cannot be entered without repeating that.
+    private func mustReadAgain(_ call: String) -> Bool {
+        let own = self.commands.filter { $0.place.hasPrefix(call + "/") }
+        guard let last = own.last,
+            !own.contains(where: { $0.isStop || $0.state == .cleanedUp || StepKey($0.place).isFailureHandling })
+        else {
+            return false
+        }
+        let (plan, prefix) = (self.machine.binding.plan, call.stepPath + "/")
+        let states = plan.stepPaths.filter { $0.path.hasPrefix(prefix) }.map { plan[$0.id] }.filter {
+            $0.decidesChanges(in: plan)
+        }
+        let used = states.flatMap {
+            ([$0.when].compactMap { $0 } + $0.choosingExpressions).map(\.cel) + $0.sentExpressions
+        }.stepsRead
+        let places = self.log.readings.keys.filter { used.contains(StepKey($0).stepName.text) } + self.log.facts.keys
+        let end = self.log.outputs[call] == nil ? self.time(of: last) : .max
+        return places.contains { $0.hasPrefix(call + "/") && self.log.entered[$0, default: 0] < end }
     }
 }
