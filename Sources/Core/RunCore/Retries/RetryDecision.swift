@@ -90,11 +90,11 @@ extension RunContext {
     ) -> RetryDecision {
         let hasVerify = change.step.planned.acting?.verify != nil
         let isChecked = earlier.state == .mustHold || earlier.state == .unverified && hasVerify
+        let isObservable = hasVerify || earlier.stopsNode == true
         var finding: String?
         switch change.evidence {
-        case nil where !isChecked, .verified: break
-        case nil where !hasVerify && earlier.stopsNode != true: finding = "the step has no 'verify'"
-        case nil where self.isForecast: break
+        case nil where !isChecked || self.isForecast, .verified: break
+        case nil where !isObservable: finding = "the step has no 'verify'"
         case nil where hasVerify: return .verify(isRepeated: earlier.state == .unverified)
         case nil: return .observe([earlier.target].compactMap { $0 })
         case .notVerified(_, let reason): finding = reason
@@ -123,7 +123,7 @@ extension RunContext {
         }
         let check =
             earlier.state == .mustHold
-            ? "it must still be in effect"
+            ? "it must still be in effect\(isObservable ? "" : ", and without a 'verify' the run asks")"
             : isChecked ? "its 'verify' must pass now" : isUndecided ? "it must be the same command" : nil
         self.predict(
             check == nil ? .skipped : .checked,
@@ -198,7 +198,7 @@ extension RunContext {
         if self.isForecast {
             let state = self.progress?.index(of: change.command.lane).flatMap { self.progress?.commands[$0].state }
             let wasAsked = self.progress?.questions.answer(about: change.subject) != nil
-            let again = state.map { " (again, because \($0.reasonToRepeat))" } ?? ""
+            let again = state.map { " (again\($0.reasonToRepeat.map { ", because \($0)" } ?? ""))" } ?? ""
             self.predict(wasAsked ? .sentIfAgreed : .sent, change.text + again, at: change.step.key)
         }
         let time = self.work?.value.time ?? 0
@@ -211,7 +211,7 @@ extension RunContext {
         guard let progress = self.progress, !change.command.isStop, change.act.effectClass != .starts else {
             return nil
         }
-        let stops = progress.stops(around: change.command.lane).map {
+        let stops = progress.stops(around: change.command).map {
             (kind: $0.kind, stop: progress.commands[$0.index])
         }
         .filter { !change.command.ends(stop: $0.stop) }
@@ -275,12 +275,12 @@ extension RetryProgress {
 }
 
 extension EarlierWork.Command.State {
-    fileprivate var reasonToRepeat: String {
+    fileprivate var reasonToRepeat: String? {
         switch self {
         case .failed: "it did not succeed"
         case .undone: "it was undone"
         case .cleanedUp: "it was cleaned up"
-        case .repeated, .done, .unverified, .mustHold, .uncertain: "this part is repeated"
+        case .repeated, .done, .unverified, .mustHold, .uncertain: nil
         }
     }
 }

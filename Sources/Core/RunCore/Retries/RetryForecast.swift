@@ -135,7 +135,7 @@ extension RunContext {
         self.work?.value.progress?.forecast?.nodes = reports.compactMap(\.target)
     }
 
-    /// Returns the earlier result of a reading, and the success of an `ensure`; `nil` in a real run.
+    /// Returns the earlier result of a reading or of an undecided branch, and the success of an `ensure`; `nil` in a real run.
     func predictedResult(of step: StepMachine) -> StepCompletion? {
         guard self.isForecast else {
             return nil
@@ -145,6 +145,12 @@ extension RunContext {
             var completion = StepCompletion(.succeeded)
             completion.next = action.branches.first?.next
             return completion
+        case .choose(let action) where action.branches.contains { self.decidedValue(of: $0.when) == nil }:
+            return self.progress?.trace.choices[self.place(of: step)].map { choice in
+                var completion = StepCompletion(.succeeded)
+                completion.next = step.planned.state.destinations(after: choice, of: .verb).first
+                return completion
+            }
         case .probe, .run, .request:
             let reading = step.planned.isMutating ? nil : self.progress?.trace.readings[self.place(of: step).firstVisit]
             return reading.map { self.completion(of: step, with: $0.results) }

@@ -251,7 +251,7 @@ extension PlanState {
         if case .choose(let action) = self.action { action.branches } else { [] }
     }
 
-    fileprivate func destinations(after value: [String], of choice: StepChoice) -> [Destination] {
+    func destinations(after value: [String], of choice: StepChoice) -> [Destination] {
         guard choice == .verb, case .choose(let action) = self.action else {
             return value.isEmpty ? [self.routes.succeeded] : self.nextOnSuccess
         }

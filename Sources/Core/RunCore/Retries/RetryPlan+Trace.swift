@@ -19,8 +19,7 @@ extension RetryPlan {
         trace.choices = kept(self.log.choices, inherited.choices)
         let entered = Set(inherited.entered).union(self.log.entered.keys)
         trace.entered = entered.filter { !$0.isInside(anyOf: self.finished) }.sorted()
-        let ended = self.finished.union(inherited.ended).union(self.log.finished.keys)
-        trace.ended = ended.filter { !$0.isInside(anyOf: self.finished) }.sorted()
+        trace.ended = self.ended
         trace.inputs = inherited.inputs.merging(self.log.finished) { $1 }.filter { self.finished.contains($0.key) }
         trace.confirmed = inherited.confirmed.merging(self.log.confirmed) { $1 }
         trace.addedSteps = Set(inherited.addedSteps + addedSteps).sorted()
@@ -38,6 +37,12 @@ extension RetryPlan {
             trace.readings[place] = readings.first(where: \.mayBeAltered) ?? readings.last
         }
         return trace
+    }
+
+    /// The iterations and calls that ran to their end, except those inside one that is skipped whole.
+    var ended: [String] {
+        self.finished.union(self.log.earlier?.trace?.ended ?? []).union(self.log.finished.keys)
+            .filter { !$0.isInside(anyOf: self.finished) }.sorted()
     }
 
     /// Returns the commands of a step and of the later ones that depend on it; none for a step in a finished block.

@@ -87,6 +87,7 @@ extension RetryPlan {
 
     /// Adds the doubts that follow from a command's position among the others.
     private func addDoubtsOfOrder(to commands: inout [EarlierWork.Command]) {
+        let ended = self.ended
         var lasting: [EarlierWork.Command] = []
         for (index, command) in commands.enumerated() {
             let isLinked = { (other: EarlierWork.Command) in self.dependence.links(other.lane, command.lane) }
@@ -94,7 +95,7 @@ extension RetryPlan {
             if command.state == .mustHold {
                 lasting += command.effect == .stops ? [command] : []
             } else if command.state.isCompleted, !command.isStop, command.effect != .starts {
-                doubt = lasting.first(where: isLinked).map {
+                doubt = lasting.first { isLinked($0) && $0.encloses(command, ended: ended) }.map {
                     "it ran inside the stop \($0.lane.text), and the service may have run since"
                 }
             } else if command.state == .failed, self.endsPrefix(command) {

@@ -138,10 +138,16 @@ struct RetryProgress: Hashable, Sendable {
         }
     }
 
-    /// Returns the stops inside which a lane runs: those of its own node, or else all that it depends on.
-    func stops(around lane: WorkLog.Lane) -> [Stop] {
-        let own = self.stops.filter { self.commands[$0.index].target == lane.target }
-        return own.isEmpty ? self.stops.filter { self.dependence.links(self.commands[$0.index].lane, lane) } : own
+    /// Returns the stops inside which a command runs: those of its own node, or else all that it depends on.
+    func stops(around command: EarlierWork.Command) -> [Stop] {
+        let own = self.stops.filter { self.commands[$0.index].target == command.target }
+        guard own.isEmpty else {
+            return own
+        }
+        return self.stops.filter { stop in
+            self.dependence.links(self.commands[stop.index].lane, command.lane)
+                && (stop.kind != .leftOut || self.commands[stop.index].encloses(command, ended: self.trace.ended))
+        }
     }
 
     // MARK: Passing commands
@@ -205,6 +211,17 @@ extension EarlierWork.Command {
 
     var isStop: Bool {
         self.effect == .stops || self.effect == .fences
+    }
+
+    /// Whether a later command relies on this stop, given the calls that have ended.
+    ///
+    /// A call that ends with its node stopped had that purpose, as when a failover stops the mirror. After such a call, only
+    /// the work on that node or on data relies on the stop.
+    func encloses(_ later: Self, ended: [String]) -> Bool {
+        later.target == self.target || later.effect.endangersData
+            || !self.place.enclosingPlaces.contains {
+                !$0.hasSuffix("]") && ended.contains($0) && !later.place.isWithin($0)
+            }
     }
 
     /// Whether it starts the service that a stop took down.
