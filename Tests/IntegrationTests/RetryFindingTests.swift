@@ -51,7 +51,7 @@ struct RetryFindingTests {
         for name in ["plain", "secret"] {
             let content = host.text(of: name)
             try write("reverted", name)
-            try await expectRefusal(naming: "/\(name) has another content now")
+            try await expectRefusal(naming: "/\(name) has changed")
             try write(content, name)
         }
         chmod("\(directory)/plain", 0o600)
@@ -63,5 +63,38 @@ struct RetryFindingTests {
             retry.status == 0 && host.text(of: "loads") == "load\nload\n" && host.text(of: "secret") == secret,
             "\(retry)"
         )
+    }
+
+    @Test(arguments: [["--from", "config"], ["--start-over"]])
+    func `a file that is written again still counts as changed, and a later run on any node is noticed`(
+        flags: [String]
+    ) async throws {
+        let (host, port) = (try await ServiceHost(), try ClosedPort())
+        defer { withExtendedLifetime(port) { host.stop() } }
+        try host.add("web1", role: "web", port: host.port.port, command: ["sleep", "600"])
+        try host.add("web2", role: "web", port: port.port, command: ["sleep", "600"])
+        try host.configure()
+        let runbook = """
+            runbook: job
+            targets: { one: { nodes: [web1] }, two: { nodes: [web2] } }
+            steps:
+              - { id: config, file: { targets: one, path: \(host.directory)/conf, content: new } }
+              - { id: check, run: { targets: one, command: [test, -e, \(host.directory)/repaired], effect: reads } }
+              - { id: restart, when: steps.config.outputs.changed, run: { targets: two, service: web, do: restart } }
+            """
+        _ = try Selfheal.write(runbook, "job.yaml", in: host.directory)
+        let id = String(try await host.project.run("run", "job.yaml").output.prefix { $0 != " " })
+        _ = try Selfheal.write("", "repaired", in: host.directory)
+        if flags == ["--start-over"] {
+            try #require(
+                await Selfheal.run(
+                    host.project.arguments(["exec", "--node", "web2", "--effect", "changes"]) + ["--", "true"]
+                ).status == 0
+            )
+            let refused = try await host.project.run("retry", id, "--yes")
+            #expect(refused.complaint.contains("has changed web2 since") && host.ledger.isEmpty, "\(refused)")
+        }
+        let retry = try await Selfheal.run(host.project.arguments(["retry", id, "--yes"] + flags))
+        #expect(retry.status == 0 && host.ledger == ["restart web2"], "\(retry)")
     }
 }

@@ -186,6 +186,15 @@ import Testing
         #expect(try retry.drain() == ["a on b2"] && retry.finish?.outcome == .succeeded)
     }
 
+    @Test(arguments: [("read", true), ("a", true), ("b", false)])
+    func `a retry that ended early is continued at any step of the run before it`(step: String, repeats: Bool) throws {
+        var early = try Self.failed(Self.read, Self.a, Self.b, at: "b on b1").retry()
+        try early.drain(failing: "read on b1")
+        #expect(try early.retryPlan().reachedSteps == ["read", "a", "b"])
+        var retry = try early.retry(from: StepName(step))
+        #expect(try retry.drain() == ["read on b1"] + (repeats ? ["a on b1"] : []) + ["b on b1"])
+    }
+
     @Test func `a manual step says that it was done`() throws {
         var run = try Transcript(Self.text(["{ id: swap, confirm: { message: Swap the disk } }", Self.a]))
         try run.start()

@@ -24,7 +24,7 @@ struct ModelHost {
     var state = State()
     private var records = 0
     private var copy: Int?
-    private var savedFiles: [String: String] = [:]
+    private var savedFiles: [String: (before: String, after: String)] = [:]
 
     /// Lets time pass, in which a running service accepts writes.
     mutating func serve() {
@@ -42,10 +42,12 @@ struct ModelHost {
         let saved = act.fileVariables.first { $0.name == FileOperation.Variable.copy }?.value ?? ""
         switch String(act.summary.prefix { $0 != " " }) {
         case "write":
-            self.savedFiles[saved] = self.state.file
+            let before =
+                self.savedFiles[saved].flatMap { $0.after == self.state.file ? $0.before : nil } ?? self.state.file
             self.state.file = act.setting.input?.value ?? ""
-            return "changed=\(self.savedFiles[saved] != self.state.file)\ncopy=\(saved)\n"
-        case "restore": self.state.file = self.savedFiles[saved] ?? "lost"
+            self.savedFiles[saved] = (before, self.state.file)
+            return "changed=\(before != self.state.file)\ncopy=\(saved)\n"
+        case "restore": self.state.file = self.savedFiles[saved]?.before ?? "lost"
         case "stop": self.state.isRunning = false
         case "start": self.start()
         case "restart": (self.state.isRunning, self.state.loadedFile) = (true, self.state.file)

@@ -80,11 +80,12 @@ extension RunContext {
         }
         let write = StepKey(parts.joined(separator: "/"))
         // A retry that skipped the write undoes it with the copy of the run that sent it.
-        if operation == .restore,
-            let sent = self.work?.value.entries.last(where: { $0.key == write && $0.command.target == target }),
-            sent.command.run != self.binding.run,
-            let line = sent.command.output?.standardOutput.split(separator: "\n").last(where: { $0.hasPrefix("copy=") })
-        {
+        let sent = self.work?.value.entries.last { $0.key == write && $0.command.target == target }?.command
+        let skipped = operation == .restore && sent?.run != self.binding.run ? sent : nil
+        // A retry that repeats the write compares with that copy too, so that `changed` still leads to a reload.
+        let repeated = self.progress == nil ? nil : self.work?.value.earlierCommand(of: write, on: target)
+        let lines = (skipped ?? repeated)?.output?.standardOutput.split(separator: "\n")
+        if let line = lines?.last(where: { $0.hasPrefix("copy=") }) {
             return String(line.dropFirst("copy=".count))
         }
         return EffectID(run: self.binding.run, step: write, target: target, attempt: 0).text

@@ -79,7 +79,11 @@ extension Action {
 
     /// The command as an operator must see it to decide about it; the summary of a script omits its text.
     var description: String {
-        let place = "\(self.target.map { " on \($0)" } ?? "") (step '\(self.step)')"
+        self.description(at: self.step.text)
+    }
+
+    func description(at step: String) -> String {
+        let place = "\(self.target.map { " on \($0)" } ?? "") (step '\(step)')"
         switch self.command {
         case .arguments(let words): return words.map(ShellWords.quote).joined(separator: " ") + place
         case .request: return self.summary + place

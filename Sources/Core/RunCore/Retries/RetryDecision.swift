@@ -57,7 +57,7 @@ struct ReachedChange {
             step: self.step.key,
             work: self.text,
             reason: reasons.joined(separator: "; "),
-            prompt: "send \(self.act.description)\(isRepeat ? " again" : "")?",
+            prompt: "send \(self.act.description(at: self.command.place))\(isRepeat ? " again" : "")?",
             offersSkip: offersSkip
         )
     }
@@ -145,7 +145,7 @@ extension RunContext {
         guard !reasons.isEmpty else {
             return self.send(change)
         }
-        switch self.answer(to: change.question(reasons, isRepeat: index != nil, offersSkip: !change.command.isStop)) {
+        switch self.answer(to: change.question(reasons, isRepeat: false, offersSkip: !change.command.isStop)) {
         case .pending: return .wait
         case .refused(let reason): return .refuse(reason)
         case .proceed:
@@ -168,7 +168,9 @@ extension RunContext {
         if let index = progress.index(of: lane) {
             reasons.append(progress.commands[index].doubt)
         } else {
-            reasons.append(progress.difference(leadingTo: lane))
+            reasons += [
+                progress.difference(leadingTo: lane), lane.target.flatMap { progress.trace.changedNodes[$0.text] },
+            ]
         }
         if let twin {
             let which = twin.digest == change.command.digest ? "the same command" : twin.summary.abridged
@@ -196,9 +198,16 @@ extension RunContext {
             return decision
         }
         if self.isForecast {
-            let state = self.progress?.index(of: change.command.lane).flatMap { self.progress?.commands[$0].state }
-            let wasAsked = self.progress?.questions.answer(about: change.subject) != nil
-            let again = state.map { " (again\($0.reasonToRepeat.map { ", because \($0)" } ?? ""))" } ?? ""
+            let earlier = self.progress?.index(of: change.command.lane).flatMap { self.progress?.commands[$0] }
+            let subjects = [change.subject] + change.command.place.enclosingPlaces
+            let wasAsked = subjects.contains { self.progress?.questions.answer(about: $0) != nil }
+            let again =
+                earlier.map { earlier in
+                    let isSame =
+                        earlier.digest == change.command.digest || earlier.details == nil || change.act.hasPlaceholder
+                    return " (again" + (earlier.state.reasonToRepeat.map { ", because \($0)" } ?? "")
+                        + (isSame ? ")" : "; \(earlier.difference(to: change.command)))")
+                } ?? ""
             self.predict(wasAsked ? .sentIfAgreed : .sent, change.text + again, at: change.step.key)
         }
         let time = self.work?.value.time ?? 0
@@ -238,7 +247,7 @@ extension RunContext {
                 step: change.step.key,
                 work: change.text,
                 reason: reason,
-                prompt: "send \(change.act.description)?",
+                prompt: "send \(change.act.description(at: change.command.place))?",
                 offersSkip: false
             )
             switch self.answer(to: question) {

@@ -156,7 +156,7 @@ extension RunContext {
             || lanes(old.intersection(new)).contains { self.progress?.entered.contains($0.place) == true }
         return Difference(
             text:
-                "the condition \"\(conditions[first].cel.oneLine.abridged)\" is \(holds) now, and was not for the earlier run",
+                "the condition \"\(conditions[first].cel.oneLine.abridged)\" has become \(holds) since the earlier run",
             added: lanes(new.subtracting(old)),
             dropped: lanes(old.subtracting(new)),
             unfinished: hasRejoined

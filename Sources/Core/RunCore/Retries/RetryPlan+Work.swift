@@ -9,10 +9,15 @@ extension RetryPlan {
     /// The number of bytes of outputs and readings that a retry takes over; further ones are unknown to it.
     private static let outputLimit = 4 << 20
 
-    /// The work of a retry that skips nothing.
+    /// The work of a retry that skips nothing; it still knows which files it has replaced.
     package var workToStartOver: EarlierWork {
         var work = EarlierWork(run: self.machine.binding.run)
         (work.cleanups, work.trace) = (self.cleanups, EarlierWork.Trace())
+        work.commands = self.commands.filter { $0.file != nil }.map { write in
+            var write = write
+            (write.state, write.doubt) = (.repeated, nil)
+            return write
+        }
         return work
     }
 
@@ -26,15 +31,24 @@ extension RetryPlan {
         }
     }
 
+    package var startedAt: Instant {
+        self.machine.knowledge.startedAt
+    }
+
     /// Returns the time of a command's end, or of the run's start for one that a still earlier run sent.
     package func moment(of command: EarlierWork.Command) -> Instant {
-        self.log.moments[command.lane] ?? self.machine.knowledge.startedAt
+        self.log.moments[command.lane] ?? self.startedAt
     }
 
     /// Returns the work for a retry with this plan and inventory.
     ///
-    /// `findings` says what has changed about a command outside the run: a file, a secret, or its node.
-    package func work(for retry: RunBinding, findings: [EarlierWork.Command: String] = [:]) -> EarlierWork {
+    /// `findings` says what has changed about a command outside the run: a file, a secret, or its node. `changedNodes`
+    /// names the runs that have changed each node since this one started.
+    package func work(
+        for retry: RunBinding,
+        findings: [EarlierWork.Command: String] = [:],
+        changedNodes: [NodeName: String] = [:]
+    ) -> EarlierWork {
         let edit = PlanEdit(from: self.machine.binding.plan, to: retry.plan)
         var work = self.workToStartOver
         work.finished = self.finished.sorted()
@@ -52,12 +66,15 @@ extension RetryPlan {
                 command.doubt = command.doubt ?? finding ?? block.flatMap(edit.change(inside:))
             }
             if block != nil {
-                (command.output, command.details) = (nil, nil)
+                (command.output, command.details) = (command.file == nil ? nil : command.output, nil)
             }
             return command
         }
         self.addDoubtsOfOrder(to: &work.commands)
         work.trace = self.trace(before: work.commands, adding: edit.addedSteps)
+        let reached = Set(self.commands.compactMap(\.target?.text))
+        work.trace?.changedNodes = (self.log.earlier?.trace?.changedNodes ?? [:])
+            .merging(changedNodes.map { ($0.text, $1) }) { $1 }.filter { !reached.contains($0.key) }
         work.outputs = self.log.outputs.filter { self.finished.contains($0.key) }
         work.dropOutputs(beyond: Self.outputLimit)
         return work

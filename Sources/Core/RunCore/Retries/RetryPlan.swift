@@ -15,7 +15,7 @@ package struct RetryPlan: Sendable {
     /// The step at which the run ended, or `nil` if it did not start.
     package let lastStep: StepName?
     /// The steps at which a retry can continue, in the order in which they were last entered.
-    package let reachedSteps: [StepName]
+    package private(set) var reachedSteps: [StepName] = []
     /// The last attempt of each change of this run and of those that it retried, in the order of execution.
     package private(set) var commands: [EarlierWork.Command] = []
 
@@ -36,16 +36,12 @@ package struct RetryPlan: Sendable {
         }
         let log = machine.knowledge.work?.value ?? WorkLog(of: binding)
         let entered = log.entered.filter { !StepKey($0.key).isFailureHandling }
-        let times = Dictionary(entered.map { (StepKey($0.key).stepName, $0.value) }) { max($0, $1) }
+        var times = Dictionary(entered.map { (StepKey($0.key).stepName, $0.value) }) { max($0, $1) }
         self.machine = machine
         self.log = log
         self.dependence = Dependence(in: binding)
         self.cleanups = log.inheritedCleanups + machine.knowledge.undoneCleanup.map(log.place)
-        self.reachedSteps = times.sorted { $0.value < $1.value }.map(\.key)
-        // A loop or a call has failed at the last step inside it.
-        let failed = log.place(of: StepKey(machine.knowledge.failedStep))
-        let inside = entered.filter { $0.key.isWithin(failed) }
-        self.lastStep = inside.max { $0.value < $1.value }.map { StepKey($0.key).stepName } ?? self.reachedSteps.last
+        self.lastStep = log.lastStep(within: machine.knowledge.failedStep) ?? times.max { $0.value < $1.value }?.key
 
         self.collectCommands()
         self.finished = Set(log.finished.keys).union(log.progress?.finished ?? Set(log.earlier?.finished ?? []))
@@ -53,9 +49,20 @@ package struct RetryPlan: Sendable {
         for reversal in log.entries where reversal.role == .reversal {
             self.apply(reversal)
         }
+        // A retry that ended early can be continued at the steps that only the run before it reached.
+        let ahead = self.commands.filter { self.time(of: $0) > log.time + 1 }
+        let starts = Dictionary(ahead.map { ($0.place, self.time(of: $0) - 1) }) { min($0, $1) }
+        times.merge(Dictionary(starts.map { (StepKey($0).stepName, $1) }) { max($0, $1) }) { own, _ in own }
+        self.reachedSteps = times.sorted { $0.value < $1.value }.map(\.key)
         if let cutoff = first.flatMap({ times[$0] }) {
-            // The last step did not complete, so continuing there repeats only what its failure caused.
-            self.repeatCommands(after: cutoff, among: first == self.lastStep ? routed : self.commands)
+            // The last step did not complete, so continuing there repeats only what followed it.
+            let hasBegun = log.entries.contains {
+                $0.time > cutoff && $0.key.stepName == first && $0.command.effect.isMutating
+            }
+            self.repeatCommands(
+                after: cutoff,
+                among: first == self.lastStep ? routed + (hasBegun ? [] : ahead) : self.commands
+            )
         }
         self.markLastingStops()
         self.keepWholeBlocks()
@@ -78,7 +85,7 @@ package struct RetryPlan: Sendable {
         }
         // A command of a still earlier run that this one did not reach stays in front of those that followed it.
         let progress = self.log.progress
-        var time = Int.max
+        var time: Int?
         for (index, var command) in (progress?.commands ?? self.log.earlier?.commands ?? []).enumerated().reversed() {
             time = self.times[command.lane] ?? progress?.passed[index].map { $0 + 1 } ?? time
             guard command.effect.isMutating, self.times[command.lane] == nil else {
@@ -92,7 +99,7 @@ package struct RetryPlan: Sendable {
             {
                 command.doubt = "a later command may have reversed it"
             }
-            self.times[command.lane] = time
+            self.times[command.lane] = time ?? self.log.time + 2 + index
             commands.append(command)
         }
         self.commands = commands.reversed().map { (self.time(of: $0), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
@@ -210,5 +217,19 @@ package struct RetryPlan: Sendable {
         let places = self.log.readings.keys.filter { used.contains(StepKey($0).stepName.text) } + self.log.facts.keys
         let end = self.log.outputs[call] == nil ? self.time(of: last) : .max
         return places.contains { $0.hasPrefix(call + "/") && self.log.entered[$0, default: 0] < end }
+    }
+}
+
+extension WorkLog {
+    /// Returns the step at which a loop, a `parallel` or a call has failed; other iterations may have gone on after it.
+    fileprivate func lastStep(within key: String) -> StepName? {
+        let place = self.place(of: StepKey(key))
+        let inside = self.entered.filter { $0.key.isWithin(place) && !StepKey($0.key).isFailureHandling }
+        let failed = self.entries.first { entry in
+            entry.role == .step && entry.result != .succeeded && inside[entry.command.place] != nil
+                && self.finished[String(entry.command.place.list.dropLast())] == nil
+                && !inside.contains { $0.value > entry.time && $0.key.hasPrefix(entry.command.place.list) }
+        }
+        return (failed?.command.place ?? inside.max { $0.value < $1.value }?.key).map { StepKey($0).stepName }
     }
 }

@@ -35,17 +35,17 @@ extension Engine {
                 (command, $0)
             }
         }
-        return plan.work(for: retry, findings: Dictionary(findings) { $1 })
+        let nodes = later.filter { $0.value.moment > plan.startedAt }.compactMap { node, change in
+            node.map { ($0, change.reason) }
+        }
+        return plan.work(for: retry, findings: Dictionary(findings) { $1 }, changedNodes: Dictionary(nodes) { $1 })
     }
 
     /// Returns the last change of another run on each node; local commands and requests count within one runbook.
     private func changes(after plan: RetryPlan) async throws -> [NodeName?: LaterChange] {
-        guard let start = plan.commands.map(plan.moment).min() else {
-            return [:]
-        }
         let (own, nodes) = (plan.machine.binding, Set(plan.commands.map(\.target)))
         let runs = try await self.store.runs(.latest(JournalLimits.runsPerListing)).filter {
-            $0.id != own.run.text && ($0.outcome == nil || $0.updatedAt >= start.milliseconds)
+            $0.id != own.run.text && ($0.outcome == nil || $0.updatedAt >= plan.startedAt.milliseconds)
         }
         func unknown(because reason: String) -> [NodeName?: LaterChange] {
             Dictionary(nodes.map { ($0, LaterChange(moment: Instant(milliseconds: .max), reason: reason)) }) { $1 }

@@ -87,7 +87,7 @@ struct WrittenFiles {
         case .unreadable(let reason): "\(file.path) cannot be compared: \(reason)"
         // No checksum is shown or stored: the file may have a secret now.
         case .file(_, let checksum) where file.checksum != (file.hasSecret ? SecretFingerprint.of(checksum) : checksum):
-            "\(file.path) has another content now ('selfheal run --dry-run' shows the difference)"
+            "the content of \(file.path) has changed ('selfheal run --dry-run' shows the difference)"
         case .file(let mode, _):
             file.mode.flatMap {
                 Int($0, radix: 8) == mode
