@@ -179,6 +179,8 @@ extension RunContext {
     }
 
     /// Returns the inputs that a gate asks for; a dry run leaves them undecided unless all have a default.
+    ///
+    /// The forecast of a retry always does, because the approvers may have chosen other values.
     mutating func inputs(of action: ApproveAction, _ step: StepMachine) -> [ApprovalInput] {
         let inputs = action.inputs ?? []
         guard self.isDryRun else {
@@ -186,7 +188,7 @@ extension RunContext {
         }
         self.dryRun?.value.hidden[step.key] = [DeclaredFields.approvedBy]
         let open = inputs.filter { input in
-            input.valuesFrom.map { self.decidedValue(of: $0) == nil } == true
+            self.isForecast || input.valuesFrom.map { self.decidedValue(of: $0) == nil } == true
                 || (try? input.resolved(in: self)).map { $0.defaultText == nil } == true
         }
         guard !open.isEmpty else {

@@ -64,13 +64,16 @@ struct BlockInputs {
     private mutating func add(verbOf state: PlanState) {
         switch state.action {
         case .choose: self.add(conditions: state.choosingExpressions, of: state)
-        case .set(let values): values.forEach { self.add(variable: $0, of: state) }
+        case .set(let values):
+            for value in values {
+                self.add(variable: value, of: state)
+            }
         case .parallel: self.add(state.action.regions, in: Scope())
         case .forEach(let action):
             self.add(action.elements.cel, of: state, in: self.context)
             self.add([action.body], in: Scope(variables: [action.name: Self.inner]))
         case .call(let action):
-            action.arguments.forEach { self.add($0.value.cel, of: state, in: self.context) }
+            self.add(action.arguments.map(\.value.cel), of: state, in: self.context)
             let frame = Frame(of: action, in: self.context) { [context] in
                 Self.value(of: $0.cel, in: context) ?? Self.inner
             }
@@ -85,7 +88,7 @@ struct BlockInputs {
     private mutating func add(conditions: [Expression], of state: PlanState) {
         let context =
             self.place.map { self.context.withEarlierReadings(for: conditions.map(\.cel), at: $0) } ?? self.context
-        conditions.forEach { self.add($0.cel, of: state, in: context) }
+        self.add(conditions.map(\.cel), of: state, in: context)
     }
 
     /// A variable with one known value counts only where it is used.
@@ -104,13 +107,13 @@ struct BlockInputs {
         guard let targets = self.targets[state.step] else {
             return
         }
-        state.choosingExpressions.forEach { self.add($0.cel, of: state, in: self.context) }
+        self.add(state.choosingExpressions.map(\.cel), of: state, in: self.context)
         for target in targets.sorted(by: { $0?.text ?? "" < $1?.text ?? "" }) {
             var context = self.context
             context.scopes.append(
                 Scope(variables: target.map { ["target": NodeValue.value(of: $0, in: context)] } ?? [:])
             )
-            state.sentExpressions.forEach { self.add($0, of: state, in: context) }
+            self.add(state.sentExpressions, of: state, in: context)
             guard case .run(let action) = state.action, let target, let node = context.inventory[target] else {
                 continue
             }
@@ -119,6 +122,12 @@ struct BlockInputs {
                 let words = context.inventory.command(of: name, verb, on: node) ?? []
                 self.keep(words.joined(separator: " "), as: "the command to \(verb.rawValue) \(name)")
             }
+        }
+    }
+
+    private mutating func add(_ expressions: [CELExpression], of state: PlanState, in context: RunContext) {
+        for expression in expressions {
+            self.add(expression, of: state, in: context)
         }
     }
 

@@ -14,7 +14,8 @@ extension RunContext {
 
     /// Returns a context in which the steps and variables that these expressions read have their earlier values.
     func withEarlierReadings(for expressions: [CELExpression], at place: String) -> RunContext {
-        guard let progress = self.progress, !expressions.isEmpty else {
+        // A forecast has no other readings.
+        guard let progress = self.progress, !expressions.isEmpty, !self.isForecast else {
             return self
         }
         // A called runbook cannot see its caller's lists.
