@@ -35,8 +35,8 @@ extension StepMachine {
 
 /// Compares the path of a retry with that of the earlier run.
 ///
-/// Where the earlier run did not get as far, its choice is the one that its readings give. Work that the retry adds is
-/// asked about when it is sent, and work that it leaves out at once, unless that is finished.
+/// A step that the earlier run did not reach is evaluated with that run's readings. The retry asks about added work before
+/// it sends it, and about unfinished work before it leaves it out.
 extension RunContext {
     private struct Difference {
         let text: String
